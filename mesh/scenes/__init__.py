@@ -1,4 +1,4 @@
-"""Scene files: reading, checking and packing them. Importing this loads no library; opening a scene does."""
+"""Reads, checks and packs scene files. Importing the package loads no library; opening a scene does."""
 
 from __future__ import annotations
 
@@ -14,8 +14,8 @@ if TYPE_CHECKING:
     from mesh.scenes.findings import Findings
 
 
-def _any(_need: int) -> None:
-    """Whatever memory a scene needs is there."""
+def _accept_any_memory(_need: int) -> None:
+    """Accept any memory requirement."""
 
 
 def open_scene(
@@ -25,17 +25,18 @@ def open_scene(
     clip: str = "",
     variant: str = "",
     without: tuple[str, ...] = (),
-    foreseen: Callable[[int], None] = _any,
+    foreseen: Callable[[int], None] = _accept_any_memory,
 ) -> SceneDescription:
-    """The scene in a .gltf or .glb file, which names only files in its folder.
+    """Open a .gltf or .glb file. It may refer only to files in its own folder.
 
-    `scene`, `clip` and `variant` choose by name; left empty, they mean the file's default scene, its first
-    animation clip, and the materials as they are. A clip plays over and over when the time passes its end.
-    `without` names images that nothing shows, as `images[3]`. `foreseen` is told how many bytes the scene needs at least,
-    before much of it is read, and may raise.
-    Raises a MeshError of mesh.scenes.errors when the file is missing, damaged or asks for what is unknown.
+    `scene`, `clip` and `variant` select by name. If they are empty, the result has the file's default scene, the
+    clips that can play together (`gltf/clips.py`), and no material variant. A clip loops after its end. `without`
+    lists images to leave out, in the form `images[3]`. `foreseen` is called with the minimum bytes of memory that the
+    scene needs, before much of it is read, and may raise.
+
+    Raises a MeshError from `mesh.scenes.errors` if the file is missing or damaged, or needs something unsupported.
     """
-    # Loaded here, since the command line imports this package and must start at once.
+    # Imported here, because the command line imports this package and must start quickly.
     from mesh.scenes.gltf.opening import Choices, open_gltf
 
     choices = Choices(scene, clip, variant, without)
@@ -51,8 +52,10 @@ def check_scene(
     variant: str = "",
     times: Iterable[float] = (),
 ) -> Findings:
-    """What is wrong with a scene that is to be rendered at these times, found as `open_scene` finds it, but quicker.
-    `locate` says where a file of its folder lies. Raises what `open_scene` raises."""
+    """Check a scene at these times as `open_scene` would, but faster, and return its warnings and unreadable images.
+
+    `locate` maps a path in the scene's folder to a local file. Raises the errors of `open_scene`.
+    """
     from mesh.scenes.gltf.opening import Choices, check_gltf
 
-    return check_gltf(path, Choices(scene, clip, variant), _any, locate, times)
+    return check_gltf(path, Choices(scene, clip, variant), _accept_any_memory, locate, times)

@@ -1,7 +1,7 @@
-"""Whether all files of a scene have arrived: there, readable, whole as far as can be told, and at rest.
+"""Checks whether all files of a scene have arrived: they exist, are readable, seem complete and have stopped changing.
 
-Files that are still being copied or exported look like files. What betrays them is a length below the one that
-the scene states, and that they change; so a scene counts as here once nothing has changed for a while.
+A file that is still being copied or exported looks like any other. The only signs are that it is shorter than the
+scene states, or that it changes. So a scene counts as complete once nothing has changed for a while.
 """
 
 from __future__ import annotations
@@ -16,33 +16,32 @@ from mesh.scenes.pack import SceneNames
 from mesh.system.changes import Stamp, stamp_of
 
 SETTLE_SECONDS = 5.0
-"""Files that were not touched for so long are taken to be whole."""
-_NAMED = 4
+"""Files that have not changed for this long count as complete."""
+_MAX_NAMED = 4
 _FIRST_REREAD, _LAST_REREAD = 30.0, 600.0
 """A scene that is held up is read again after a pause that doubles, because the cause may lie outside its own file."""
 
 
 @dataclass(frozen=True, slots=True)
 class FileCheck:
-    """How the files stand. `lacking` says what keeps the scene from being rendered, and is empty once nothing does;
-    it goes on from `it starts when`."""
+    """The result of a check. `lacking` completes the sentence "it starts when ...", and is empty if the scene is ready."""
 
     lacking: str
     marks: tuple[Stamp, ...] = ()
 
 
 class Arrival:
-    """Looks at the files of the scene `entry` as often as it is asked to."""
+    """Tracks the files of the scene `entry`. The caller polls with `look`."""
 
     def __init__(self, entry: Path, find: Callable[[], SceneNames], settle: float = SETTLE_SECONDS) -> None:
-        """`find` reads the scene and says what it asks for, or raises MeshError."""
+        """`find` reads the scene and returns the files that it needs, or raises MeshError."""
         self._entry = entry
         self._find = find
         self._settle = settle
         self._read: Stamp | None = None
-        """The scene file as it was when it was last read. Reading it may take long."""
+        """The scene file's stamp when it was last read. Reading may be slow, so it is not repeated for every check."""
         self._names: SceneNames | None = None
-        self._wrong = ""
+        self._error = ""
         self._marks: dict[str, Stamp] = {}
         self._since = 0.0
         self._is_held = False
@@ -56,17 +55,17 @@ class Arrival:
         return bool(new)
 
     def look(self, now: float) -> FileCheck:
-        """`now` in seconds, on a clock that only runs forward."""
-        entry = _mark(self._entry)
+        """Check the files once. `now` is in seconds, on a monotonic clock."""
+        entry = _stamp_or_reason(self._entry)
         names = (
             SceneNames({self._entry.name: self._entry}, {})
             if isinstance(entry, str)
-            else self._named(entry, now)
+            else self._needed_files(entry, now)
         )
         marks: dict[str, Stamp] = {}
         lacking: list[str] = []
         for name, local in names.local.items():
-            mark = _mark(local)
+            mark = _stamp_or_reason(local)
             if isinstance(mark, str):
                 lacking.append((name if local is not self._entry else str(local)) + mark)
             else:
@@ -75,31 +74,33 @@ class Arrival:
                     lacking.append(f"{name} (incomplete)")
         if marks != self._marks:
             self._marks, self._since = marks, now
-        self._is_held = bool(lacking or self._wrong)
+        self._is_held = bool(lacking or self._error)
         if lacking:
-            return FileCheck(_there(lacking))
-        if self._wrong:
-            return FileCheck(f"{self._entry.name} is complete; at the moment, {self._wrong}")
+            return FileCheck(_awaited_files(lacking))
+        if self._error:
+            return FileCheck(f"{self._entry.name} is complete; at the moment, {self._error}")
         if now - self._since < self._settle:
             return FileCheck(f"its files have not changed for {self._settle:.0f} s")
         return FileCheck("", tuple(marks.values()))
 
-    def _named(self, entry: Stamp, now: float) -> SceneNames:
-        """What the scene asks for, as it is now; itself alone where that cannot be told."""
+    def _needed_files(self, entry: Stamp, now: float) -> SceneNames:
+        """Return the files that the scene needs, reading it again if due. If it cannot be read, return only the scene
+        file.
+        """
         is_due = self._is_held and now >= self._read_at + self._pause
         if self._names is None or self._read != entry or is_due:
             self._pause = min(2 * self._pause, _LAST_REREAD) if self._read == entry else _FIRST_REREAD
-            self._read, self._read_at, self._wrong = entry, now, ""
+            self._read, self._read_at, self._error = entry, now, ""
             try:
                 self._names = self._find()
             except MeshError as error:
-                self._wrong = str(error).rstrip(".")
+                self._error = str(error).rstrip(".")
                 self._names = SceneNames({self._entry.name: self._entry}, {})
         return self._names
 
 
-def _mark(file: Path) -> Stamp | str:
-    """What `file` is like, or why it is not there, as words after its name."""
+def _stamp_or_reason(file: Path) -> Stamp | str:
+    """Return a readable file's stamp. Otherwise return the reason, to append to its name; that is empty if it is missing."""
     try:
         status = file.stat()
         if not stat.S_ISREG(status.st_mode):
@@ -113,6 +114,8 @@ def _mark(file: Path) -> Stamp | str:
     return stamp_of(status)
 
 
-def _there(names: list[str]) -> str:
-    listed = ", ".join(names[:_NAMED]) + (f" and {len(names) - _NAMED} more" if len(names) > _NAMED else "")
+def _awaited_files(names: list[str]) -> str:
+    listed = ", ".join(names[:_MAX_NAMED]) + (
+        f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
+    )
     return f"a file is there: {listed}" if len(names) == 1 else f"{len(names)} files are there: {listed}"

@@ -42,7 +42,7 @@ def blend_joints(matrices: F64, joints: I32, weights: F64) -> F64:
 def deform(
     mesh: Mesh, positions: F64, normals: F64, tangents: F64 | None, skin: F64 | None, *, flat: bool
 ) -> Mesh:
-    """`mesh` with morphed positions, normals and tangents (n, 3), then bent by (n, 3, 4) matrices."""
+    """Return `mesh` with these morphed positions, normals and tangents (n, 3), skinned by the (n, 3, 4) matrices if any."""
     if skin is not None:
         linear = skin[:, :, :3]
         positions = transform_rows(linear, positions) + skin[:, :, 3]

@@ -1,8 +1,8 @@
-"""What a scene file says, as plain arrays: the loaders' output. Knows no file format and no renderer.
+"""A loaded scene as plain arrays, independent of any file format or renderer.
 
-Right-handed, Y up, metres, radians, linear Rec. 709; exactly glTF's conventions. All arrays are
-C-contiguous. Indices refer to the tuples of `SceneDescription`. Everything that may move is in a `Snapshot`,
-evaluated for one time; everything else is in `SceneDescription` and is loaded once.
+The conventions are exactly glTF's: right-handed, Y up, metres, radians, linear Rec. 709. All arrays are C-contiguous.
+Indices refer to the tuples of `SceneDescription`. Everything that can be animated is in a `Snapshot`, which is
+evaluated for one time. Everything else is in `SceneDescription`, and is loaded once.
 """
 
 from __future__ import annotations
@@ -202,11 +202,11 @@ class Evaluate(Protocol):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class SceneDescription:
-    """One opened scene file: what never moves, and `at(time)` for what does.
+    """An opened scene file: its static data, and `at(time, shift)` for what is animated.
 
-    `at` is a pure function of the time in seconds, and of how much later (or earlier, below 0) within the same frame the
-    moment is: a clip neither begins nor ends again within a frame. `warnings` are sentences for the submitter, such as an
-    optional extension that is not supported.
+    `at` is a pure function. `time` is in seconds, and `shift` is a positive or negative offset within the same frame.
+    A clip never loops within a frame. `warnings` are messages for the submitter, such as about an unsupported
+    optional extension.
     """
 
     name: str

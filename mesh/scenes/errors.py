@@ -1,4 +1,4 @@
-"""What can be wrong with a scene file, as sentences for the person who submitted it. Knows no format."""
+"""Errors in scene files, worded for the submitter. They do not depend on the file format."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What is wrong with a scene that can be opened all the same. Standard library only."""
+"""Problems that do not stop a scene from being checked. Standard library only."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ class Unreadable:
     """An image that cannot be read."""
 
     place: str
-    """`images[3]`."""
+    """Its place in the file, such as `images[3]`."""
     name: str
-    """As people know it."""
+    """The name to show to the user."""
     reason: str
-    """What it is, as words after its name."""
+    """What is wrong, as words to follow its name."""
     needed: bool
-    """A material that is shown uses it."""
+    """Whether a material in the scene uses it."""
 
 
 @dataclass(frozen=True, slots=True)

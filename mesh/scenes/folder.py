@@ -1,8 +1,9 @@
-"""The one way in which engines open a file of a scene.
+"""Confines the files that engines open to a scene's folder.
 
-A job names files: its scene file, its environment, the buffers and images inside the scene. Whoever submits it may write
-any name there, and another machine opens it, with its user's rights. So every engine asks `scene_file` where a file lies.
-A node unpacks what the scene's table lists into an empty folder, hence what is a plain file inside is in the table.
+A job names its scene file and its environment, and the scene names buffers and images. The submitter can put any name
+there, and another machine opens it with its own user's rights. So every engine must resolve names with `scene_file`.
+A node unpacks the files in the scene's table into an empty folder, so any regular file in there is one from the
+table.
 """
 
 from __future__ import annotations
@@ -17,14 +18,16 @@ class NotOfScene(MeshError):
 
 
 def scene_file(folder: Path, name: str) -> Path:
-    """Where the file lies that the scene unpacked in `folder` has under `name`, which is relative and has `/` between its
-    parts. Raises NotOfScene for all else: other places, `..`, folders, links, and what is not there."""
+    """Return the path of the file `name` of the scene that is unpacked in `folder`. `name` is relative, and uses `/`.
+
+    Raises NotOfScene for anything else: a path outside the folder, `..`, a folder, a link or a missing file.
+    """
     try:
         root = folder.resolve()
-        path = root / name  # which is `name` itself where that is absolute
-        # A link or `..` anywhere in it leads to another path than it says.
+        path = root / name  # an absolute `name` replaces `root`
+        # A path with a link or `..` in it differs from its resolved form.
         if path.is_relative_to(root) and path.resolve(strict=True) == path and path.is_file():
             return path
     except (OSError, ValueError, RuntimeError):
-        pass  # not there, no possible name, or links in a circle
+        pass  # missing, an invalid name, or a loop of links
     raise NotOfScene(name=name[:200])

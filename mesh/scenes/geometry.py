@@ -16,12 +16,12 @@ F64 = NDArray[np.float64]
 
 
 def dot(a: F64, b: F64) -> F64:
-    """Of rows, (n, 3) and (n, 3) to (n,)."""
+    """Return the row-wise dot products of two (n, 3) arrays, as (n,)."""
     return (a[:, 0] * b[:, 0] + a[:, 1] * b[:, 1]) + a[:, 2] * b[:, 2]
 
 
 def cross(a: F64, b: F64) -> F64:
-    """Of rows, (n, 3)."""
+    """Return the row-wise cross products of two (n, 3) arrays."""
     return np.stack(
         [
             a[:, 1] * b[:, 2] - a[:, 2] * b[:, 1],
@@ -33,7 +33,7 @@ def cross(a: F64, b: F64) -> F64:
 
 
 def normalize(a: F64) -> F64:
-    """Rows of unit length; rows of no length become +Z."""
+    """Scale each row to unit length. A zero row becomes +Z."""
     length = np.sqrt(dot(a, a))
     usable = length > 0.0
     found = a / np.where(usable, length, 1.0)[:, None]
@@ -47,7 +47,7 @@ def transform_rows(matrices: F64, rows: F64) -> F64:
 
 
 def cofactors(m: F64) -> F64:
-    """Of (n, 3, 3): the matrices that carry normals, up to length and the sign of the determinant."""
+    """Return the cofactors of (n, 3, 3) matrices. They transform normals, up to length and the sign of the determinant."""
     return np.stack([cross(m[:, 1], m[:, 2]), cross(m[:, 2], m[:, 0]), cross(m[:, 0], m[:, 1])], axis=1)
 
 

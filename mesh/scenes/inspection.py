@@ -19,7 +19,7 @@ from mesh.scenes.gltf.need import least_memory
 
 @dataclass(frozen=True, slots=True)
 class CameraInfo:
-    """A camera of the scene by the name `--camera` takes; `aspect` is width over height, if it has one."""
+    """A camera under the name that `--camera` takes. `aspect` is width over height, if the camera specifies it."""
 
     name: str
     aspect: float | None
@@ -27,10 +27,10 @@ class CameraInfo:
 
 @dataclass(frozen=True, slots=True)
 class ClipInfo:
-    """An animation clip and its length in seconds; None where the file does not state it.
+    """An animation clip. `duration` is in seconds, or None if the file does not state it.
 
-    `first` is the time of its first keyframe, `step` the least mean time between a channel's keyframes, 0 where none has
-    two. `plays`: it is among those shown where no clip is named.
+    `first` is the time of its first keyframe. `step` is the smallest mean interval between a channel's keyframes, or
+    0 if no channel has two. `plays` is whether the clip plays by default.
     """
 
     name: str
@@ -42,9 +42,12 @@ class ClipInfo:
 
 @dataclass(frozen=True, slots=True)
 class SceneInfo:
-    """What a scene file offers. `has_lights`: it has punctual lights, or surfaces that shine. `least_memory`: bytes
-    without which it cannot be rendered. `lux` and `candela` are of its brightest sun and its brightest lamp, 0 where it
-    has none; `generator` is the program that wrote it, as the file says."""
+    """A summary of a scene file.
+
+    `has_lights` is whether it has punctual lights or emissive materials. `least_memory` is the minimum bytes for
+    rendering it. `lux` and `candela` are the intensities of its brightest sun and its brightest other light, or 0
+    without one. `generator` is the program that wrote it, according to the file.
+    """
 
     name: str
     cameras: tuple[CameraInfo, ...]

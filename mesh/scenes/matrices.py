@@ -1,8 +1,8 @@
 """4 x 4 transforms as 16 Python floats, row by row, multiplied in a fixed order.
 
-Matrix products of numpy go through kernels that differ between CPUs; these do not. Column vectors:
-`multiply(parent, child)` applies the child first. Where Numbers are taken, each may also be an array, of very many
-transforms at a time, with the same bits.
+numpy's matrix products use kernels that differ between CPUs, and these do not. Vectors are columns, so
+`multiply(parent, child)` applies the child first. A parameter of type `Numbers` may also hold arrays, to compute many
+transforms at once with the same bits.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ def multiply(a: Matrix, b: Sequence[Numbers]) -> tuple[Numbers, ...]:
 
 
 def from_columns(columns: Sequence[float]) -> Matrix:
-    """From the column by column order that glTF stores."""
+    """Convert a matrix from glTF's column-major order."""
     return tuple(columns[column * 4 + row] for row in range(4) for column in range(4))
 
 
@@ -42,7 +42,7 @@ def compose(translation: Sequence[float], rotation: Sequence[float], scale: Sequ
 
 
 def decompose(m: Matrix) -> tuple[Vector, Quaternion, Vector]:
-    """Translation, rotation and scale that `compose` makes such a transform of; what is sheared is made upright."""
+    """Return the translation, rotation and scale from which `compose` builds `m`. Shear is lost."""
     columns = [(m[column], m[column + 4], m[column + 8]) for column in range(3)]
     scale = [math.sqrt((x * x + y * y) + z * z) for x, y, z in columns]
     if determinant3(m) < 0.0:
@@ -53,7 +53,7 @@ def decompose(m: Matrix) -> tuple[Vector, Quaternion, Vector]:
             columns, scale, ((1.0, 0.0, 0.0), (0.0, 1.0, 0.0), (0.0, 0.0, 1.0)), strict=True
         )
     )
-    # Four quaternions that are the same rotation: the one without small divisors (Shepperd, 1978).
+    # All four quaternions are the same rotation. Choose the one that avoids small divisors (Shepperd, 1978).
     rotation = max(
         (1.0 + (a + e) + i, (h - f, c - g, d - b, 1.0 + (a + e) + i)),
         (1.0 + (a - e) - i, (1.0 + (a - e) - i, b + d, c + g, h - f)),
@@ -87,7 +87,7 @@ def upper_rows(
 
 
 def normalize_quaternion(q: Sequence[float]) -> Quaternion:
-    """Of unit length; no rotation where all four numbers are nought."""
+    """Scale a quaternion to unit length. Return the identity if its length is zero or not finite."""
     x, y, z, w = q
     length = math.sqrt(((x * x + y * y) + z * z) + w * w)
     if length == 0.0 or not math.isfinite(length):
@@ -96,7 +96,7 @@ def normalize_quaternion(q: Sequence[float]) -> Quaternion:
 
 
 def determinant3(m: Sequence[Numbers]) -> Numbers:
-    """Of the upper left 3 x 3."""
+    """Return the determinant of the upper left 3 x 3."""
     return (m[0] * (m[5] * m[10] - m[6] * m[9]) - m[1] * (m[4] * m[10] - m[6] * m[8])) + m[2] * (
         m[4] * m[9] - m[5] * m[8]
     )

@@ -1,8 +1,8 @@
-"""Which files a scene needs, and under which names the mesh stores them.
+"""Finds the files that a scene needs, and the names under which the mesh stores them.
 
-Runs in the command line's process at submit, so it loads no library and reads no pixels or vertices; but
-what is plainly broken, missing or unsupported is refused here, before anything is sent. Images may be lacking: whether a scene
-can do without them is for people to say (`--allow-missing`).
+It runs in the command line's process at submission, so it loads no library and reads no pixels or vertices. Anything
+plainly broken, missing or unsupported is still refused here, before it is sent. Images may be missing, because the
+user decides whether the scene can do without them (`--allow-missing`).
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _MAX_NAMED = 20
 
 @dataclass(frozen=True, slots=True)
 class SceneFile:
-    """One file of a scene: its name inside the scene's tree, where it lies here, its size in bytes."""
+    """A file of a scene: its path in the scene's tree, its local path, and its size in bytes."""
 
     tree_path: str
     local: Path
@@ -41,7 +41,7 @@ class SceneFiles:
     files: tuple[SceneFile, ...]
     extras: tuple[str, ...] = ()
     absent: tuple[str, ...] = ()
-    """Images that are not there."""
+    """The images that are missing."""
 
     @property
     def size(self) -> int:
@@ -50,38 +50,40 @@ class SceneFiles:
 
 @dataclass(frozen=True, slots=True)
 class SceneNames:
-    """What a scene asks for, there or not: where each file of its tree lies here, the entry first, and of how
-    many bytes at least those it names must be (a buffer states its length). `extras` as in `SceneFiles`."""
+    """The files that a scene refers to, whether or not they exist.
+
+    `local` maps each tree path to a local path, with the entry first. `lengths` has the minimum sizes in bytes that
+    are known, since a buffer states its length. `extras` is as in `SceneFiles`.
+    """
 
     local: dict[str, Path]
     lengths: dict[str, int]
     extras: tuple[str, ...] = ()
     images: frozenset[str] = frozenset()
-    """Those that are images and nothing else."""
+    """The tree paths that are used only as images."""
 
 
 def find_files(entry: Path, extra: Sequence[Path] = ()) -> SceneFiles:
-    """Every file that rendering `entry` needs, with the extra ones (such as an environment image) beside it. It may be
-    images alone that are absent.
+    """Return every file that rendering `entry` needs, and the `extra` ones, such as an environment image.
 
-    Raises MissingFiles, which names all that are missing, and what `find_names` raises.
+    Only images may be missing. Otherwise it raises MissingFiles, which names all missing files. It also raises the
+    errors of `find_names`.
     """
     return gather(entry, find_names(entry, extra))
 
 
 def gather(entry: Path, names: SceneNames) -> SceneFiles:
-    """The files of these names. Raises MissingFiles as `find_files` does."""
+    """Look up the files in `names` on disk. Raises MissingFiles as `find_files` does."""
     files = _measure(entry, names)
     absent = names.images - {file.tree_path for file in files}
     return SceneFiles(entry.name, files, names.extras, tuple(sorted(absent)))
 
 
 def find_names(entry: Path, extra: Sequence[Path] = ()) -> SceneNames:
-    """As `find_files`, for a scene whose other files may not be there yet.
+    """Like `find_files`, but the scene's other files need not exist yet. A file that is not glTF needs no others.
 
-    Files that are not glTF are taken to need nothing else. Raises UnsafeReference for what lies outside the
-    scene's folder; BadScene and UnsupportedExtension for what could not be opened anyway; MissingFiles where
-    the scene file itself cannot be read.
+    Raises UnsafeReference for a buffer outside the scene's folder, BadScene or UnsupportedExtension for a scene that
+    could not be opened anyway, and MissingFiles if the scene file itself cannot be read.
     """
     wanted: dict[str, Path] = {entry.name: entry}
     lengths: dict[str, int] = {}
@@ -93,7 +95,7 @@ def find_names(entry: Path, extra: Sequence[Path] = ()) -> SceneNames:
             wanted.setdefault(path, on_disk(entry.parent, path))
             lengths[path] = max(lengths.get(path, 1), owner.integer("byteLength", 1) - PADDING)
         for owner, uri in _references(document, "images"):
-            with suppress(UnsafeReference):  # it is told with the images that cannot be read
+            with suppress(UnsafeReference):  # it is reported later, as an unreadable image
                 path = tree_path(owner, uri)
                 if path not in wanted:
                     wanted[path] = on_disk(entry.parent, path)
@@ -108,8 +110,11 @@ def find_names(entry: Path, extra: Sequence[Path] = ()) -> SceneNames:
 
 
 def on_disk(folder: Path, path: str) -> Path:
-    """Where the file lies that a scene in `folder` calls `path`. Where there is none of just that name, the one whose name
-    differs by capitals alone, or by how accents are written: other systems take them to be the same."""
+    """Return the local file that a scene in `folder` refers to as `path`.
+
+    Without an exact match, accept the only name that differs just in case or Unicode normalisation, because other
+    systems treat those as the same.
+    """
     exact = folder / path
     if exact.exists():
         return exact
@@ -130,7 +135,7 @@ def _plain(name: str) -> str:
 
 
 def _references(document: Document, kind: str) -> Iterator[tuple[Value, str]]:
-    """Each buffer or image that names a file, whether or not a mesh shows it: exporters know best."""
+    """Yield each buffer or image that refers to a file, even if no mesh uses it. The exporter is trusted on that."""
     for value in document.objects(kind):
         uri = value.text("uri")
         if uri and not is_data_uri(uri):
@@ -148,7 +153,7 @@ def _free_name(name: str, wanted: dict[str, Path], local: Path) -> str:
 
 
 def _check_folders(entry: Path, wanted: dict[str, Path]) -> None:
-    """No file may also be the folder of another, which no tree could hold."""
+    """Reject a path that is both a file and another file's folder, because no tree can hold that."""
     for path in wanted:
         for parent in PurePosixPath(path).parents:
             if str(parent) in wanted:
@@ -161,12 +166,12 @@ def _check_folders(entry: Path, wanted: dict[str, Path]) -> None:
 
 
 def counted(things: Sequence[object], name: str) -> str:
-    """`a file`, `3 files`."""
+    """Return a count with its noun, such as `a file` or `3 files`."""
     return f"a{'n' * (name[0] in 'aeiou')} {name}" if len(things) == 1 else f"{len(things)} {name}s"
 
 
 def listed(names: Sequence[str]) -> str:
-    """As many as people read."""
+    """Join the first `_MAX_NAMED` names, and say how many more there are."""
     more = f" and {len(names) - _MAX_NAMED} more" if len(names) > _MAX_NAMED else ""
     return ", ".join(names[:_MAX_NAMED]) + more
 

@@ -1,7 +1,6 @@
-"""Images that light a scene as its environment.
+"""Environment images, which light a scene.
 
-Whether a file can be one at all shows in its first bytes, which the command looks at before anything else; reading the
-pixels loads an image library.
+The command checks a file's first bytes before anything else. Only reading the pixels loads an image library.
 """
 
 from __future__ import annotations
@@ -17,10 +16,10 @@ if TYPE_CHECKING:
     from numpy.typing import NDArray
 
 MAX_PIXELS = 1 << 28
-"""23170 x 11585: three gigabytes of light."""
+"""That is 23170 x 11585, or three gigabytes when decoded."""
 
 _HEAD = 16
-_MARKS: tuple[bytes, ...] = (
+_MAGIC_NUMBERS: tuple[bytes, ...] = (
     b"#?RADIANCE",
     b"#?RGBE",
     b"\x76\x2f\x31\x01",  # OpenEXR
@@ -29,7 +28,7 @@ _MARKS: tuple[bytes, ...] = (
     b"II*\x00",  # TIFF, of either byte order
     b"MM\x00*",
 )
-"""How files of the kinds that are read begin."""
+"""The magic numbers of the supported formats."""
 
 
 class NoPanorama(MeshError):
@@ -39,7 +38,7 @@ class NoPanorama(MeshError):
 
 
 def check_panorama(file: Path) -> None:
-    """Raises NoPanorama for what is no image, or of a kind that is not read."""
+    """Raises NoPanorama unless the file is readable, and starts like an image of a supported format."""
     try:
         with file.open("rb") as stream:
             head = stream.read(_HEAD)
@@ -49,21 +48,22 @@ def check_panorama(file: Path) -> None:
         raise NoPanorama(file=file, reason="it is empty")
     if POINTER.startswith(head):
         raise NoPanorama(file=file, reason="it is only a Git LFS pointer; `git lfs pull` fetches the image")
-    if not head.startswith(_MARKS):
+    if not head.startswith(_MAGIC_NUMBERS):
         raise NoPanorama(file=file, reason="it is not in a supported image format")
 
 
 def read_panorama(file: Path, name: str) -> NDArray[np.float32]:
-    """Its light, (height, width, 3): pictures whose pixels are whole numbers are taken to be made for screens (sRGB).
+    """Return the linear pixels, (height, width, 3). 8- and 16-bit integer images are taken to be sRGB.
 
-    Raises NoPanorama, which calls it `name`, as people do."""
+    Raises NoPanorama, which refers to the file as `name`.
+    """
     import numpy as np
     import OpenImageIO
 
     def refuse(reason: str) -> NoPanorama:
         return NoPanorama(file=name, reason=reason.partition("\n")[0].rstrip(". ") or "it is damaged")
 
-    # The library knows formats that name other files; those are not for scenes from elsewhere.
+    # OpenImageIO supports formats that refer to other files, which an untrusted scene must not use.
     try:
         check_panorama(file)
     except NoPanorama as error:
@@ -82,18 +82,20 @@ def read_panorama(file: Path, name: str) -> NDArray[np.float32]:
     if pixels is None or pixels.ndim != 3:
         raise refuse(image.geterror())
     if kind is not OpenImageIO.FLOAT:
-        pixels = _meaning(np.iinfo(pixels.dtype).max)[pixels]
+        pixels = _srgb_table(np.iinfo(pixels.dtype).max)[pixels]
     if pixels.shape[2] < 3:
         pixels = np.repeat(pixels[:, :, :1], 3, axis=2)
     return np.ascontiguousarray(pixels, np.float32)
 
 
-def _meaning(most: int) -> NDArray[np.float32]:
-    """The light that each code of an sRGB picture stands for, whose codes go up to `most`. The same bits everywhere:
-    a power of 2.4 is that of 2 times the fifth root of the square, which Newton's method finds."""
+def _srgb_table(max_code: int) -> NDArray[np.float32]:
+    """Return the linear value of each sRGB code from 0 to `max_code`, with the same bits on every machine.
+
+    The power of 2.4 is computed as the square times its fifth root, which Newton's method finds.
+    """
     import numpy as np
 
-    code = np.arange(most + 1) / most
+    code = np.arange(max_code + 1) / max_code
     base = (code + 0.055) / 1.055
     square = base * base
     root = np.ones_like(square)

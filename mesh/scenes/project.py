@@ -1,4 +1,4 @@
-"""The project that a scene belongs to, whose files go along without a question."""
+"""Finds a scene's project folder, whose files are uploaded without asking."""
 
 from __future__ import annotations
 
@@ -10,8 +10,10 @@ from mesh.system.real_paths import without_links
 
 
 def project_of(scene: Path, above: int = 0) -> Path:
-    """The folder of a scene, or one up to so many `above` it, but never one that `holds_anything`. A scene that lies right in
-    such a folder has no project but itself."""
+    """Return the scene's folder or an ancestor up to `above` levels higher, but stop below a general-purpose folder.
+
+    If the scene lies directly in such a folder (see `holds_anything`), its project is only the scene file.
+    """
     project = scene
     for folder in scene.parents[: above + 1]:
         if holds_anything(folder):
@@ -28,15 +30,14 @@ def is_inside(folder: Path, path: str) -> bool:
 
 
 def holds_anything(folder: Path) -> bool:
-    """Whether things of all kinds come together there, as in the user's home, his downloads, or on a whole disk. Links count as
-    what they lead to."""
+    """Whether the folder holds unrelated files, as a home folder, Downloads or a whole disk does. Links are followed."""
     real = without_links(folder)
     return os.path.ismount(real) or real in map(without_links, general_folders())
 
 
 def general_folders() -> tuple[str | Path, ...]:
     """Return the temporary folders, the user's home with the folders above it, and standard folders such as Downloads."""
-    import platformdirs  # slow to load, and seldom wanted
+    import platformdirs  # slow to load, and seldom needed
 
     return (
         *(tempfile.gettempdir(), "/tmp", "/var/tmp"),

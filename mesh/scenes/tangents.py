@@ -1,9 +1,9 @@
-"""Tangents for normal maps, where a file has none: Mikkelsen's tangent space, which glTF asks for.
+"""Computes tangents for normal maps if a file has none, in Mikkelsen's tangent space, as glTF requires.
 
-After "Simulation of Wrinkled Surfaces Revisited" (2008) and what his reference implementation does: vertices that
-agree in position, normal and uv count as one; around such a vertex, triangles belong together as far as they share
-edges and wind alike in uv; each such group has a tangent of its own, the sum of its faces' tangents in the vertex's
-plane, weighted by the corners' angles. A vertex that several groups meet in is split.
+It follows "Simulation of Wrinkled Surfaces Revisited" (2008) and its reference implementation. Vertices with the same
+position, normal and uv are welded. Around a vertex, triangles form a group if they share edges and have the same
+winding in uv. A group's tangent is the sum of its faces' tangents in the vertex's plane, weighted by the corner
+angles. A vertex in several groups is split.
 """
 
 from __future__ import annotations
@@ -21,8 +21,11 @@ I64 = NDArray[np.int64]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class TangentSpace:
-    """A mesh's vertices after the split. source int64 (k,): of which vertex each is a copy, in their order; triangles
-    int32 (m, 3) of them; tangents float32 (k, 4): unit, along +u, with the sign of the bitangent in w."""
+    """A mesh's vertices after the split.
+
+    `source` is int64 (k,), the ascending index of each vertex's original. `triangles` is int32 (m, 3), and refers to
+    the new vertices. `tangents` is float32 (k, 4): unit vectors along +u, with the sign of the bitangent in w.
+    """
 
     source: I64
     triangles: I32
@@ -30,7 +33,7 @@ class TangentSpace:
 
 
 def tangent_space(positions: F32, normals: F32, uv: F32, triangles: I32) -> TangentSpace:
-    """For vertices (n, 3), (n, 3), (n, 2), all of which some triangle uses."""
+    """Compute tangents for positions (n, 3), normals (n, 3) and uv (n, 2). Every vertex must be used by a triangle."""
     p = [positions[triangles[:, corner]].astype(np.float64) for corner in range(3)]
     n = [normals[triangles[:, corner]].astype(np.float64) for corner in range(3)]
     t = [uv[triangles[:, corner]].astype(np.float64) for corner in range(3)]
@@ -42,7 +45,7 @@ def tangent_space(positions: F32, normals: F32, uv: F32, triangles: I32) -> Tang
     # Only the sign of the uv area matters here, not its size.
     face = normalize(np.where(area < 0.0, -1.0, 1.0)[:, None] * face)
     welded = _weld(positions, normals, uv)[triangles]
-    # Corners are counted corner by corner of all triangles: 0 of each, then 1, then 2.
+    # Corners are numbered with corner 0 of all triangles first, then corner 1, then corner 2.
     one, two = _shared_edges(welded)
     side = _sides(np.sign(area).astype(np.int64), one, two)
     group = _groups(side, one, two)
@@ -64,24 +67,25 @@ def tangent_space(positions: F32, normals: F32, uv: F32, triangles: I32) -> Tang
 
 
 def _weld(positions: F32, normals: F32, uv: F32) -> I64:
-    """The same number for vertices that agree in everything."""
-    # Adding nothing makes of the two zeros one.
+    """Number the vertices so that identical ones get the same number."""
+    # Adding zero turns -0.0 into 0.0.
     rows = np.ascontiguousarray(np.concatenate([positions, normals, uv], axis=1) + np.float32(0.0))
     whole = rows.view(np.dtype((np.void, rows.dtype.itemsize * rows.shape[1])))[:, 0]
     return np.unique(whole, return_inverse=True)[1].astype(np.int64)
 
 
 def _shared_edges(welded: I64) -> tuple[I64, I64]:
-    """Pairs of corners (k,), (k,) of neighbours that are the same vertex: each edge joins two of each.
+    """Return two arrays that pair the corners at which neighbouring triangles share a vertex. Each shared edge gives
+    two pairs.
 
-    Neighbours run along their edge in opposite directions; where more than two meet, they pair off in order.
+    Neighbours run along their edge in opposite directions. If more than two share an edge, they are paired in order.
     """
     m = len(welded)
     start, end = welded.T.reshape(-1), np.roll(welded, -1, axis=1).T.reshape(-1)
     after = np.concatenate([np.arange(m) + (k + 1) % 3 * m for k in range(3)])
     low, high = np.minimum(start, end), np.maximum(start, end)
     edge = low * np.int64(welded.max(initial=0) + 1) + high
-    # Along each edge first those that run up, then those that run down.
+    # For each edge, sort the triangles that run from its lower to its higher vertex first.
     order = np.argsort(2 * edge + (start > end), kind="stable")
     edge, up = edge[order], (start < end)[order]
     at = np.arange(3 * m)
@@ -92,12 +96,12 @@ def _shared_edges(welded: I64) -> tuple[I64, I64]:
     downs = np.bincount(number)[number] - ups
     paired = up & (at - first < downs)
     one, two = order[paired], order[(at + ups)[paired]]
-    # The start of one's edge is the end of the other's.
+    # The edge starts in one triangle where it ends in the other.
     return np.concatenate([one, after[one]]), np.concatenate([after[two], two])
 
 
 def _sides(side: I64, one: I64, two: I64) -> I64:
-    """1 or -1 for each triangle: how it winds in uv. One without an area there goes with a neighbour that has one."""
+    """Return each triangle's winding in uv as 1 or -1. One without area in uv takes a neighbour's, or else 1."""
     if bool((side != 0).all()):
         return side
     side = side.copy()
@@ -114,7 +118,7 @@ def _sides(side: I64, one: I64, two: I64) -> I64:
 
 
 def _groups(side: I64, one: I64, two: I64) -> I64:
-    """(3 m,) the number of each corner's group."""
+    """Return the group number of each corner, (3 m,)."""
     m = len(side)
     alike = side[one % m] == side[two % m]
     one, two = one[alike], two[alike]
@@ -131,7 +135,7 @@ def _groups(side: I64, one: I64, two: I64) -> I64:
 
 
 def _angles(p: list[F64], normal: F64, corner: int) -> F64:
-    """Of each triangle at one corner, as seen along the vertex's normal."""
+    """Return each triangle's angle at one corner, projected along the vertex's normal."""
     a, b = (p[(corner + step) % 3] - p[corner] for step in (1, 2))
     a, b = (edge - normal * dot(normal, edge)[:, None] for edge in (a, b))
     c = cross(a, b)
@@ -139,7 +143,7 @@ def _angles(p: list[F64], normal: F64, corner: int) -> F64:
 
 
 def _finish(total: F64, normal: F64, side: I64) -> F32:
-    """Unit tangents; any direction in the plane where the uvs gave none."""
+    """Return unit tangents with their signs. If the uvs gave no direction, use any in the vertex's plane."""
     lost = dot(total, total) == 0.0
     if bool(lost.any()):
         axis = np.where(np.abs(normal[lost, :1]) < 0.9, [[1.0, 0.0, 0.0]], [[0.0, 1.0, 0.0]])

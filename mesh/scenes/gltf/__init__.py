@@ -1,1 +1,1 @@
-"""Reading glTF 2.0: one concept of the format a file. Import the files; nothing is loaded from here."""
+"""Reads glTF 2.0, with one module for each concept of the format. Import the modules; the package itself loads nothing."""

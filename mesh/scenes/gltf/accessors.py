@@ -37,7 +37,7 @@ _ONE = {"i1": 127.0, "u1": 255.0, "i2": 32767.0, "u2": 65535.0}
 
 @dataclass(frozen=True, slots=True)
 class AccessorLayout:
-    """What an accessor says of itself."""
+    """The layout that an accessor declares."""
 
     value: Value
     dtype: np.dtype[Any]
@@ -79,7 +79,7 @@ class Accessors:
         return to_floats(self._raw(index, layout), layout)
 
     def integers(self, owner: Value, key: str, kinds: tuple[str, ...]) -> Numbers:
-        """The same as unsigned integers, (count, width), in the type they are stored in."""
+        """Like `floats`, but return unsigned integers. Those that are stored as unsigned keep their type."""
         index, layout = self._expect(owner, key, kinds)
         raw = self._raw(index, layout)
         if layout.dtype.kind == "u":
@@ -154,8 +154,8 @@ class Accessors:
 
 
 def to_floats(raw: Numbers, layout: AccessorLayout) -> F32:
-    """Section 3.6.2.2: float32 as stored, integers as they are or, where normalised, within -1 to 1."""
-    # Where the bytes are no numbers at all, the caller finds out by looking for non-finite values.
+    """Convert to float32 (section 3.6.2.2). Normalised integers are scaled to within -1 to 1, and others keep their value."""
+    # The data may contain NaN or infinity. The caller checks for that.
     converted = np.ascontiguousarray(raw, np.float32)
     if not layout.normalized or raw.dtype.kind == "f":
         return converted

@@ -29,10 +29,10 @@ from mesh.scenes.matrices import normalize_quaternion
 
 _PATHS = {"translation": 3, "rotation": 4, "scale": 3}
 _MAX_TIME = 1e7
-_SHOWN = 80
-"""Letters of a pointer that a warning repeats."""
-_ENDLESS = 1e30
-"""Seconds, which a float32 can still say."""
+_MAX_QUOTED = 80
+"""The maximum characters of a pointer that a warning quotes."""
+_MAX_WRAPPED_TIME = 1e30
+"""The maximum time in seconds. It still fits into a float32."""
 _F32 = struct.Struct("<f")
 
 
@@ -103,7 +103,7 @@ class Channel:
 
 @dataclass(frozen=True, slots=True)
 class Dimmer:
-    """What changes a number of a lamp or a camera."""
+    """A channel that animates a property of a light or a camera."""
 
     target: Property
     sampler: AnimationSampler
@@ -116,16 +116,16 @@ class Clip:
     duration: float
 
     def wrap(self, time: float, shift: float = 0.0) -> float:
-        """Where in the clip `time` falls: it plays over and over, and its very end is shown when reached.
+        """Map a time to a time within the clip. The clip loops, but a time equal to its duration shows its end.
 
-        Artists render a walk of one second for as many frames as they need; a clip that should stand
-        still at its end is exported with that standstill. Files say times in float32, so ours is rounded as
-        theirs were: else every other frame would fall just before the keyframe that was made for it.
+        It loops because artists render a one-second walk cycle for as many frames as they need. A clip that should
+        hold its last pose must be exported with that hold. Files store times as float32, so `time` is rounded in the
+        same way. Otherwise every other frame would fall just before its keyframe.
 
-        `shift` leads to another moment of the same frame, which is never in another turn of the clip: what stands at its
-        end when the shutter closes would else be blurred all the way back to where it began.
+        `shift` is an offset within the same frame, and never wraps around. Otherwise motion blur would smear an
+        object from the end of the clip back to its start.
         """
-        (time,) = _F32.unpack(_F32.pack(min(max(time, 0.0), _ENDLESS)))
+        (time,) = _F32.unpack(_F32.pack(min(max(time, 0.0), _MAX_WRAPPED_TIME)))
         if time <= self.duration:
             within = time
         else:
@@ -134,7 +134,9 @@ class Clip:
 
 
 def together(clips: Sequence[Clip]) -> Clip:
-    """Clips that move different things as one, as long as the longest: shorter ones stand still at their end."""
+    """Merge clips that animate different things. The result is as long as the longest, and shorter ones hold their
+    last pose.
+    """
     channels = tuple(channel for clip in clips for channel in clip.channels)
     dimmers = tuple(dimmer for clip in clips for dimmer in clip.dimmers)
     return Clip(channels, dimmers, max(clip.duration for clip in clips))
@@ -149,7 +151,7 @@ def slerp(a: Sequence[float], b: Sequence[float], part: float) -> tuple[float, .
         cosine, turn = -cosine, -1.0
     angle = acos(cosine)
     if angle < 1e-6:
-        # The sines' quotient is the straight line here, to all digits.
+        # At such small angles, the quotient of the sines equals linear interpolation.
         of_a, of_b = 1.0 - part, part
     else:
         whole = sin_cos(angle)[0]
@@ -164,12 +166,15 @@ def read_clip(
     morphs: Sequence[int],
     known: Collection[str],
 ) -> Clip:
-    """The clip of one animation; `morphs` says for each node of the file how many morph targets it has, `known` where its
-    lamps and cameras stand."""
+    """Read one animation.
+
+    `morphs` has the number of morph targets for each node of the file. `known` has the JSON paths of its lights and
+    cameras.
+    """
     samplers = animation.objects("samplers")
     channels: list[Channel] = []
     dimmers: list[Dimmer] = []
-    strange: list[str] = []
+    unsupported: list[str] = []
     for value in animation.objects("channels"):
         index = value.index("sampler", len(samplers), "samplers")
         if index < 0:
@@ -191,17 +196,17 @@ def read_clip(
             sampler = _read_sampler(samplers[index], accessors, kind, width, path == "rotation")
             channels.append(Channel(node, path, sampler))
         elif not changes_nothing(pointer):
-            strange.append(pointer[:_SHOWN] or value.where)
-    if strange:
-        more = f" and {len(strange) - 1} more" if len(strange) > 1 else ""
+            unsupported.append(pointer[:_MAX_QUOTED] or value.where)
+    if unsupported:
+        more = f" and {len(unsupported) - 1} more" if len(unsupported) > 1 else ""
         name = animation.text("name") or animation.where
         animation.notes.add(
-            f"the clip {name} also animates {strange[0]}{more}, which is not supported and is ignored"
+            f"the clip {name} also animates {unsupported[0]}{more}, which is not supported and is ignored"
         )
-    # What has no keyframes moves nothing.
-    moving = tuple(one for one in channels if one.sampler.times)
-    dimming = tuple(one for one in dimmers if one.sampler.times)
-    ends = [*(one.sampler.times[-1] for one in moving), *(one.sampler.times[-1] for one in dimming)]
+    # Drop channels without keyframes.
+    moving = tuple(track for track in channels if track.sampler.times)
+    dimming = tuple(track for track in dimmers if track.sampler.times)
+    ends = [*(track.sampler.times[-1] for track in moving), *(track.sampler.times[-1] for track in dimming)]
     return Clip(moving, dimming, max((0.0, *ends)))
 
 
@@ -231,8 +236,8 @@ def _read_sampler(
 
 def _interpolation(value: Value) -> Interpolation:
     name = value.text("interpolation", "LINEAR")
-    for one in Interpolation:
-        if name == one.value:
-            return one
+    for interpolation in Interpolation:
+        if name == interpolation.value:
+            return interpolation
     value.note("keyframes with an unknown interpolation are interpolated linearly", key="interpolation")
     return Interpolation.LINEAR

@@ -22,7 +22,7 @@ class Attributes:
         self._draco = None
         extension = primitive.extension("KHR_draco_mesh_compression")
         if extension is not None:
-            # Loaded here, since few scenes need it.
+            # Imported here, because few scenes need it.
             from mesh.scenes.gltf.draco import DracoPrimitive
 
             self._draco = DracoPrimitive(primitive, extension, buffers, accessors)
@@ -36,7 +36,9 @@ class Attributes:
         return self._values.has(name) or (self._draco is not None and name in self._draco)
 
     def floats(self, name: str, widths: tuple[int, ...]) -> F32 | None:
-        """Attribute `name` as float32 (n, width); None where absent or, with a note, too short or not finite."""
+        """Return an attribute as float32 (n, width), or None if it is absent. One that is too short or not finite
+        gives None and a warning.
+        """
         if not self.has(name):
             return None
         found = self._floats(self._values, name, widths)[: len(self)]
@@ -63,7 +65,7 @@ class Attributes:
         return found[: len(self)]
 
     def indices(self) -> Numbers | None:
-        """The plain index list, (k,); None where vertices come in order."""
+        """Return the uncompressed index list, (k,), or None if the primitive is not indexed."""
         if not self._primitive.has("indices"):
             return None
         return self._accessors.integers(self._primitive, "indices", ("SCALAR",))[:, 0]
@@ -91,7 +93,7 @@ class Attributes:
 
 
 def check_coordinates(owner: Value, key: str, found: F32) -> None:
-    """Refuse what is not finite, or so large that products of it would not be."""
+    """Reject coordinates that are not finite, or so large that their products would overflow."""
     if not bool((np.abs(found) <= MAX_MAGNITUDE).all()):
         owner.fail("has coordinates that are infinite, not numbers, or absurdly large", key=key)
 

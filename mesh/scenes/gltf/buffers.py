@@ -16,7 +16,7 @@ from mesh.scenes.gltf.uris import PADDING, POINTER, decode_data_uri, is_data_uri
 
 
 class Buffers:
-    """The bytes of one document, read when first asked for. `locate` says where a file of its folder lies."""
+    """Loads a document's buffers on first use. `locate` maps a path in the scene's folder to a local file."""
 
     def __init__(self, document: Document, locate: Callable[[str], Path]) -> None:
         self._document = document
@@ -37,7 +37,7 @@ class Buffers:
         if compressed is None:
             return self._range(view)
         if index not in self._decoded:
-            # Loaded here, since few scenes need it.
+            # Imported here, because few scenes need it.
             from mesh.scenes.gltf.meshopt import decode_view
 
             length = view.integer("byteLength", low=1)

@@ -1,7 +1,8 @@
-"""Which of a file's clips play, and when their keyframes are, from the JSON alone. Standard library only.
+"""Finds which clips play, and the times of their keyframes, from the JSON alone. Standard library only.
 
-Blender's exporter by default makes a clip of each object's action, so one shot is many clips that belong together;
-a character's walk and run are clips too, of which only one can play. They are told apart by what they move.
+By default, Blender exports each object's action as its own clip, so one shot consists of many clips that play
+together. A character's walk and run are clips too, but only one of them can play. The two cases differ in whether the
+clips animate the same things.
 """
 
 from __future__ import annotations
@@ -15,8 +16,11 @@ from mesh.scenes.gltf.pointers import pointer_of
 
 @dataclass(frozen=True, slots=True)
 class KeyframeRange:
-    """When a clip's keyframes are, in seconds: the first and the last, None where the file does not state it; and the
-    least mean step of a channel, 0 where none has two keyframes."""
+    """The times of a clip's keyframes, in seconds.
+
+    `first` and `last` are None if the file does not state them. `step` is the smallest mean interval of any channel,
+    or 0 if no channel has two keyframes.
+    """
 
     first: float | None
     last: float | None
@@ -24,8 +28,7 @@ class KeyframeRange:
 
 
 def played_together(animations: Sequence[Value]) -> tuple[int, ...]:
-    """The clips that play where none is named: the first, and each later one that moves nothing which those before
-    it move."""
+    """Return the clips that play by default: the first, and each later one that animates nothing that a chosen one does."""
     moved: set[str] = set()
     played: list[int] = []
     for at, animation in enumerate(animations):
@@ -37,7 +40,7 @@ def played_together(animations: Sequence[Value]) -> tuple[int, ...]:
 
 
 def keys_of(animation: Value, accessors: Sequence[Value]) -> KeyframeRange:
-    """glTF demands that accessors of times state their bounds."""
+    """Read a clip's time range from the bounds that glTF requires of its time accessors."""
     firsts: list[float | None] = []
     lasts: list[float | None] = []
     steps = []
@@ -55,7 +58,7 @@ def keys_of(animation: Value, accessors: Sequence[Value]) -> KeyframeRange:
 
 
 def _bound(accessor: Value, key: str) -> float | None:
-    """As far as the file states one that can be."""
+    """Return the first component of an accessor's `min` or `max`, or None if it is missing or implausible."""
     stated = accessor.fields.get(key)
     first = stated[0] if isinstance(stated, list) and stated else None
     return float(first) if isinstance(first, int | float) and abs(first) <= MAX_MAGNITUDE else None

@@ -1,8 +1,8 @@
-"""Reading untrusted JSON with checks: a `Value` knows what it is and where in which file it stands.
+"""Checked reading of untrusted JSON. A `Value` is a JSON object that knows its file and its path in it.
 
-Every read states what is acceptable, and what is not acceptable becomes a BadScene that names the place
-as a person would write it: `meshes[3].primitives[0].attributes.POSITION`. Where the meaning is clear all the same, files are
-read as other programs read them: null is absent, and numbers a hair outside their range are at its end. Standard library only.
+Every read states what it accepts. Anything else raises a BadScene with a path such as
+`meshes[3].primitives[0].attributes.POSITION`. If the meaning is still clear, the reader is as lenient as other
+programs: null counts as absent, and a number just outside its range is clamped. Standard library only.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from mesh.scenes.errors import BadScene
 from mesh.scenes.gltf.notes import ImportNotes
 
 MAX_MAGNITUDE = 1e15
-"""No length, factor or time in a scene is larger; beyond it, products would overflow."""
+"""The limit for any length, factor or time in a scene. Products of larger numbers would overflow."""
 
 ANY = 1e300
-"""For what is far away: some write the largest float for infinity."""
-_HAIR = 1e-5
-"""Exporters compute in float32 and round again when they write: 1.00000012 is 1."""
+"""A limit for numbers that may be huge. Some exporters write the largest float for infinity."""
+_TOLERANCE = 1e-5
+"""The tolerance for ranges. Exporters compute in float32 and round again on writing, so 1.00000012 means 1."""
 
 EXPORT_AGAIN = "Export the scene again, or check it with the glTF validator."
 
@@ -35,7 +35,7 @@ class Value:
     where: str
     fields: Mapping[str, object]
     notes: ImportNotes = field(default_factory=ImportNotes, compare=False)
-    """Those of the whole file."""
+    """The warnings, which all values of a file share."""
 
     def fail(self, reason: str, hint: str = EXPORT_AGAIN, *, key: str = "") -> NoReturn:
         raise BadScene(file=self.file, where=self.place(key) or "the file", reason=reason, hint=hint)
@@ -46,11 +46,11 @@ class Value:
         return f"{self.where}.{key}" if self.where else key
 
     def note(self, sentence: str, *, key: str = "") -> None:
-        """Something that people should know, though it keeps nothing from being rendered."""
+        """Record a warning about something that does not prevent rendering."""
         self.notes.add(sentence, self.place(key))
 
     def with_fields(self, fields: Mapping[str, object]) -> Value:
-        """Other content in the same place."""
+        """Return a value with other fields at the same path."""
         return Value(self.file, self.where, fields, self.notes)
 
     def has(self, key: str) -> bool:
@@ -71,7 +71,7 @@ class Value:
         return None if extensions is None else extensions.child(name)
 
     def extension_or_empty(self, name: str) -> Value:
-        """The same, with no fields where the extension is not used, so that its defaults apply."""
+        """Like `extension`, but return an empty object if it is not used, so that its defaults apply."""
         return self.extension(name) or self.with_fields({})
 
     def objects(self, key: str) -> tuple[Value, ...]:
@@ -163,19 +163,19 @@ class Value:
         return tuple(self._real(x, f"{place}[{at}]", low, high) for at, x in enumerate(self._array(key)))
 
     def factor(self, key: str, default: float, low: float = 0.0, high: float = 1.0) -> float:
-        """A number that is taken to its range where it is outside, as other programs do."""
-        return self._near(self.number(key, default, low=-ANY, high=ANY), key, low, high)
+        """Read a number and clamp it to its range, as other programs do. Clamping gives a warning unless it is tiny."""
+        return self._clamped(self.number(key, default, low=-ANY, high=ANY), key, low, high)
 
     def factors(
         self, key: str, default: Sequence[float], low: float = 0.0, high: float = 1.0
     ) -> tuple[float, ...]:
-        """As many as `default` has."""
+        """Like `factor`, for as many numbers as `default` has."""
         found = self.numbers(key, default, low=-ANY, high=ANY)
-        return tuple(self._near(number, key, low, high) for number in found)
+        return tuple(self._clamped(number, key, low, high) for number in found)
 
-    def _near(self, number: float, key: str, low: float, high: float) -> float:
+    def _clamped(self, number: float, key: str, low: float, high: float) -> float:
         near = min(max(number, low), high)
-        if abs(number - near) > _HAIR:
+        if abs(number - near) > _TOLERANCE:
             limits = f"{low:g} to {high:g}" if high < MAX_MAGNITUDE else f"{low:g} and above"
             self.note(f"numbers outside their range, {limits}, are clamped", key=key)
         return near
@@ -213,7 +213,7 @@ class Value:
         at = Value(self.file, place, {})
         if isinstance(found, bool) or not isinstance(found, int | float):
             at.fail(f"should be a number, not {_kind(found)}")
-        if not low - _HAIR <= found <= high + _HAIR:
+        if not low - _TOLERANCE <= found <= high + _TOLERANCE:
             allowed = f"at least {low:g}" if found < low else f"at most {high:g}"
             at.fail(f"is {_short(found)}; it should be {allowed}")
         return min(max(float(found), low), high)

@@ -20,9 +20,9 @@ from mesh.scenes.gltf.uris import POINTER
 
 MAX_JSON_BYTES = 1 << 29
 MAX_IMPLIED_ELEMENTS = 1 << 24
-"""Of an accessor that no bytes of the file back: enough for honest sparse ones, no use for filling memory."""
+"""The maximum elements of an accessor without data. It suffices for real sparse accessors, but cannot exhaust memory."""
 TRIANGLES = 4
-"""The mode of primitives made of single triangles; those below are points and lines, those above strips and fans."""
+"""The primitive mode for triangle lists. Lower modes are points and lines, and higher ones are strips and fans."""
 _SINGULAR = {"meshes": "mesh"}
 _JSON_CHUNK = 0x4E4F534A
 _BIN_CHUNK = 0x004E4942
@@ -40,7 +40,7 @@ class Document:
 
     @property
     def warnings(self) -> tuple[str, ...]:
-        """What has been noted so far, as sentences."""
+        """The warnings that were recorded so far."""
         return self.root.notes.sentences()
 
     def objects(self, kind: str) -> tuple[Value, ...]:
@@ -48,7 +48,7 @@ class Document:
         return self.root.objects(kind)
 
     def names(self, kind: str) -> tuple[str, ...]:
-        """What a person calls the items of a top-level array."""
+        """Return the display names of the items of a top-level array."""
         return display_names(self.objects(kind), _SINGULAR.get(kind) or kind.removesuffix("s"))
 
     def names_of_variants(self) -> tuple[str, ...]:
@@ -71,7 +71,7 @@ def unique_names(names: Iterable[str]) -> tuple[str, ...]:
 
 
 def choose(file: str, kind: str, name: str, names: Sequence[str]) -> int:
-    """Where `name` stands among `names`. Raises NoSuchChoice, which lists them."""
+    """Return the index of `name` in `names`. Raises NoSuchChoice, which lists them."""
     if name in names:
         return list(names).index(name)
     listed = ", ".join(names[:20]) + (", ..." if len(names) > 20 else "")
@@ -137,7 +137,7 @@ def _read_glb(file: BinaryIO, name: str, length: int) -> tuple[bytes, int, int]:
 
 
 def _as_text(data: bytes) -> tuple[str, bool]:
-    """And whether it is Unicode, as it should be: some exporters write names as Windows has them."""
+    """Return the decoded text, and whether it was valid Unicode. Some exporters write names in Windows-1252."""
     try:
         return data.decode(json.detect_encoding(data)), True
     except UnicodeDecodeError:
@@ -146,7 +146,7 @@ def _as_text(data: bytes) -> tuple[str, bool]:
 
 def _parse_json(path: Path, text: str) -> dict[str, object]:
     try:
-        # Some fill a chunk up with noughts instead of spaces.
+        # Some exporters pad the chunk with zero bytes instead of spaces.
         parsed = json.loads(text.rstrip("\0"), parse_constant=_refuse_constant)
     except (ValueError, RecursionError) as error:
         if path.suffix.lower() not in (".gltf", ".glb"):

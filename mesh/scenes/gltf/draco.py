@@ -12,7 +12,7 @@ from mesh.scenes.gltf.cursor import Value
 
 
 class DracoPrimitive:
-    """One decoded primitive. The accessors it replaces still say how integers are to be understood."""
+    """A decoded primitive. The accessors that it replaces still specify whether its integers are normalised."""
 
     def __init__(self, primitive: Value, extension: Value, buffers: Buffers, accessors: Accessors) -> None:
         view = extension.index("bufferView", buffers.view_count, "bufferViews")

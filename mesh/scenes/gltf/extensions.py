@@ -1,7 +1,7 @@
-"""Which glTF extensions the reader knows, and what happens with the others. Standard library only.
+"""The supported glTF extensions, and the handling of all others. Standard library only.
 
-An unknown extension that the file *requires* refuses the file, at submit time already; one that it merely
-uses becomes a warning, since the specification promises a sensible look without it.
+A file that requires an unknown extension is refused, already when it is submitted. One that only uses it gets a
+warning, because the specification promises a sensible look without it.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ SUPPORTED = frozenset(
         "KHR_texture_transform",
     }
 )
-# These change nothing in a picture, so nobody needs a warning about them.
+# These do not affect the picture, so they get no warning.
 SILENT = frozenset({"KHR_xmp", "KHR_xmp_json_ld", "EXT_texture_procedurals_mx_1_39"})
 
 

@@ -1,8 +1,8 @@
-"""KHR_materials_pbrSpecularGlossiness, archived by Khronos, in the terms of metallic-roughness and its extensions.
+"""Converts Khronos's archived KHR_materials_pbrSpecularGlossiness to metallic-roughness and its extensions.
 
-Nothing is lost but precision: a dielectric whose reflectance at normal incidence is 1 (KHR_materials_ior gives 0 that
-meaning) takes its own from KHR_materials_specular's colour, the rest of the light is left to the diffuse colour as in
-the archived text, and roughness is 1 - glossiness, for which the texture's alpha is turned over.
+Only precision is lost. An IOR of 0 means a reflectance of 1 at normal incidence (KHR_materials_ior), so the colour of
+KHR_materials_specular sets the actual reflectance. The remaining light goes to the diffuse colour, as in the archived
+extension. Roughness is 1 - glossiness, so the texture's alpha is inverted.
 """
 
 from __future__ import annotations

@@ -1,8 +1,8 @@
-"""The tree of nodes of the chosen scene, in drawing order, and each node's rest pose. Standard library only.
+"""The chosen scene's tree of nodes in drawing order, and each node's rest pose. Standard library only.
 
-Shared by the reader and by the cheap inspection at submit, so both see the same nodes. A node with two
-parents, or in a loop with itself, is refused: glTF demands a strict tree (section 3.5.2). A scene that names a node
-twice, or one that is also below another, has it once, where the tree has it.
+The reader and the cheap inspection at submission share it, so both see the same nodes. A node with two parents or in
+a cycle is refused, because glTF requires a strict tree (section 3.5.2). If a scene lists a node twice, or lists a
+descendant of another of its nodes, that node appears once, at its place in the tree.
 """
 
 from __future__ import annotations
@@ -18,9 +18,9 @@ from mesh.scenes.matrices import IDENTITY, Matrix, from_columns
 
 @dataclass(frozen=True, slots=True)
 class GltfNode:
-    """One node: where it stands in the file, its parent's place in the drawing order or -1, and its pose.
+    """A node with its index in the file, its parent's position in the drawing order (-1 for a root), and its pose.
 
-    A node has either a `matrix` or the three parts of a pose.
+    The pose is `matrix` if that is set, and otherwise translation, rotation and scale.
     """
 
     index: int
@@ -43,7 +43,7 @@ def chosen_scene(document: Document, name: str) -> Value | None:
 
 
 def walk(document: Document, scene: Value | None) -> tuple[GltfNode, ...]:
-    """The nodes below the scene's roots, each parent before its children. Without a scene, of the whole file."""
+    """Return the scene's nodes, each parent before its children. Without a scene, return all nodes of the file."""
     values = document.objects("nodes")
     children = [value.indices("children", len(values), "nodes") for value in values]
     _check_tree(values, children)
@@ -65,7 +65,7 @@ def walk(document: Document, scene: Value | None) -> tuple[GltfNode, ...]:
 
 
 def _below(nodes: Iterable[int], children: Sequence[Sequence[int]]) -> set[int]:
-    """All that hangs on any of these nodes."""
+    """Return all descendants of these nodes."""
     found: set[int] = set()
     for node in nodes:
         pending = list(children[node])
@@ -112,9 +112,9 @@ def _node(index: int, parent: int, value: Value) -> GltfNode:
 
 
 def camera_nodes(document: Document, nodes: Sequence[GltfNode]) -> tuple[tuple[str, int, Value], ...]:
-    """The scene's cameras in drawing order: the name people call it, its node's place, the camera.
+    """Return the scene's cameras in drawing order, as (display name, position of its node, camera).
 
-    It is called as its node is, which is what authoring programs show; else as the camera itself is.
+    A camera gets its node's name, which is what authoring programs show. If the node has none, it keeps its own.
     """
     cameras = document.objects("cameras")
     found = []
@@ -128,7 +128,7 @@ def camera_nodes(document: Document, nodes: Sequence[GltfNode]) -> tuple[tuple[s
 
 
 def lamps(document: Document) -> tuple[Value, ...]:
-    """The file's punctual lights, wherever they stand."""
+    """Return all punctual lights of the file, whether or not a node uses them."""
     extension = document.root.extension("KHR_lights_punctual")
     return () if extension is None else extension.objects("lights")
 

@@ -1,8 +1,8 @@
-"""Images: PNG, JPEG, WebP and what else exporters write, decoded to 8-bit RGBA as stored, in threads, only those a
-material uses.
+"""Decodes PNG, JPEG, WebP and other images to 8-bit RGBA without colour conversion, in threads.
 
-Pillow decodes them, since OpenImageIO's Python binding cannot read from memory. Its decoders work in
-integers, so that pixels do not depend on the CPU. Dimensions are checked before anything is allocated.
+Only images that a material uses are decoded. Pillow does it, because OpenImageIO's Python binding cannot read from
+memory. Its decoders use integers, so the pixels do not depend on the CPU. Dimensions are checked before anything is
+allocated.
 """
 
 from __future__ import annotations
@@ -24,20 +24,20 @@ from mesh.scenes.gltf.buffers import Buffers
 from mesh.scenes.gltf.cursor import Value
 from mesh.scenes.gltf.uris import POINTER
 
-_NAMED = 80
-"""Letters of a name that an error repeats."""
+_MAX_QUOTED = 80
+"""The maximum characters of a name that an error quotes."""
 
 MAX_SIDE = 32768
 MAX_PIXELS = 1 << 28
-"""In all images of a scene together: one gibibyte once decoded."""
+"""The limit for all images of a scene together, which is one gibibyte when decoded."""
 
 _FORMATS = ("PNG", "JPEG", "WEBP", "TIFF", "BMP", "GIF")
-"""glTF knows the first two; exporters pass on what they were given."""
+"""glTF allows only the first two, but exporters pass other formats through."""
 _DAMAGE = (OSError, SyntaxError, ValueError, EOFError, struct.error, zlib.error)
 
 
 class BadImage(Exception):
-    """Says what is wrong with an image, as words after its name."""
+    """An unusable image. The message is worded to follow the image's name."""
 
 
 class Images:
@@ -53,13 +53,13 @@ class Images:
         return len(self._values)
 
     def place(self, index: int) -> str:
-        """`images[3]`."""
+        """Return an image's path in the JSON, such as `images[3]`."""
         return self._values[index].where
 
     def want(self, index: int, gloss: float | None = None) -> int:
-        """Ask for image `index` of the file; its place in the scene's tuple of images.
+        """Request the file's image `index`, and return its index in the scene's images.
 
-        With `gloss`, green is made 1 - gloss * alpha: roughness from a texture of glossiness.
+        With `gloss`, green becomes 1 - gloss * alpha, which turns a glossiness texture into one for roughness.
         """
         return self._wanted.setdefault((index, gloss), len(self._wanted))
 
@@ -72,13 +72,15 @@ class Images:
                 opened.append((value, self._open(value), gloss))
             except BadImage as error:
                 _refuse(value, error)
-        self._check_sum([picture for _, picture, _ in opened])
+        self._check_total_pixels([picture for _, picture, _ in opened])
         with ThreadPoolExecutor(min(8, os.cpu_count() or 1)) as pool:
             return tuple(pool.map(lambda item: _decode(*item), opened))
 
     def unreadable(self) -> tuple[Unreadable, ...]:
-        """Those images of the file, asked for or not, that `decode` could not read. Raises BadScene where all together
-        are too large."""
+        """Return the file's unreadable images. Requested ones are decoded fully; of the others, only the header is read.
+
+        Raises BadScene if the requested ones are too large together.
+        """
         wanted = {index for index, _ in self._wanted}
         found: dict[int, BadImage] = {}
         opened: dict[int, Pillow.Image] = {}
@@ -88,7 +90,7 @@ class Images:
             except BadImage as error:
                 found[index] = error
         needed = {index: picture for index, picture in opened.items() if index in wanted}
-        self._check_sum(list(needed.values()))
+        self._check_total_pixels(list(needed.values()))
 
         def load(index: int) -> None:
             try:
@@ -105,7 +107,7 @@ class Images:
             for at in sorted(found)
         )
 
-    def _check_sum(self, pictures: list[Pillow.Image]) -> None:
+    def _check_total_pixels(self, pictures: list[Pillow.Image]) -> None:
         pixels = sum(picture.width * picture.height for picture in pictures)
         if pixels > MAX_PIXELS:
             self._values[0].fail(
@@ -114,8 +116,8 @@ class Images:
             )
 
     def _open(self, value: Value) -> Pillow.Image:
-        """Its size is known, and its pixels are still to be decoded. Raises BadImage."""
-        # Its own limit is below ours, and would call a large texture damaged.
+        """Read an image's header, without decoding its pixels. Raises BadImage."""
+        # Pillow's own limit is below ours, and would reject large textures.
         Pillow.MAX_IMAGE_PIXELS = None
         formats = (*_FORMATS, "TGA") if value.text("uri").lower().endswith(".tga") else _FORMATS
         try:
@@ -141,9 +143,9 @@ class Images:
 
 
 def _name(value: Value) -> str:
-    """As people know it; empty where it is within the file and has no name."""
+    """Return an image's display name, which is empty for an embedded image without a name."""
     uri = value.text("uri")
-    return (value.text("name") if uri.startswith("data:") else uri or value.text("name"))[:_NAMED]
+    return (value.text("name") if uri.startswith("data:") else uri or value.text("name"))[:_MAX_QUOTED]
 
 
 def _refuse(value: Value, error: BadImage) -> NoReturn:

@@ -1,6 +1,6 @@
 """EXT_mesh_gpu_instancing: many copies of a node's mesh, each with its own pose relative to the node.
 
-There may be millions, so they are arrays, put together by the functions that place single nodes.
+There may be millions, so the poses are arrays. The functions for single nodes compute them elementwise.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ _KINDS = {"TRANSLATION": "VEC3", "ROTATION": "VEC4", "SCALE": "VEC3"}
 
 
 def read_copies(node: Value, accessors: Accessors) -> F64 | None:
-    """The copies' transforms (n, 4, 4) relative to the node; None where the node's mesh stands once, as usual."""
+    """Return the copies' transforms (n, 4, 4) relative to the node, or None if the node is not instanced."""
     extension = node.extension("EXT_mesh_gpu_instancing")
     if extension is None:
         return None
@@ -37,7 +37,7 @@ def read_copies(node: Value, accessors: Accessors) -> F64 | None:
 
 
 def placed(world: Matrix, copies: F64) -> F64:
-    """The transforms of copies whose node stands at `world`, but for those that have no extent."""
+    """Return the world transforms of the copies of a node at `world`. Singular ones are left out."""
     entries = multiply(world, tuple(copies.reshape(-1, 16).T))
     extended = determinant3(entries) != 0.0
     found = np.stack(entries, axis=1).reshape(-1, 4, 4)
@@ -45,9 +45,9 @@ def placed(world: Matrix, copies: F64) -> F64:
 
 
 def _composed(count: int, rows: dict[str, F64]) -> F64:
-    """Scale, then rotation by quaternions (x, y, z, w), made of unit length, then translation."""
-    nought, one = np.zeros(()), np.ones(())
-    turn = (nought, nought, nought, one)
+    """Build transforms that scale, then rotate by the normalised quaternions (x, y, z, w), and then translate."""
+    zero, one = np.zeros(()), np.ones(())
+    turn = (zero, zero, zero, one)
     if "ROTATION" in rows:
         x, y, z, w = rows["ROTATION"].T
         length = np.sqrt(((x * x + y * y) + z * z) + w * w)
@@ -55,7 +55,7 @@ def _composed(count: int, rows: dict[str, F64]) -> F64:
         length[still] = 1.0
         turn = (x / length, y / length, z / length, np.where(still, 1.0, w / length))
     scale = tuple(rows["SCALE"].T) if "SCALE" in rows else (one, one, one)
-    move = tuple(rows["TRANSLATION"].T) if "TRANSLATION" in rows else (nought, nought, nought)
+    move = tuple(rows["TRANSLATION"].T) if "TRANSLATION" in rows else (zero, zero, zero)
     found = np.zeros((count, 4, 4))
     found[:, 3, 3] = 1.0
     for place, entry in enumerate(upper_rows(move, turn, scale)):

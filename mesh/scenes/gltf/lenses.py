@@ -1,4 +1,4 @@
-"""A camera's aspect and the kind of a lamp, which the command line wants too. Standard library only."""
+"""A camera's aspect ratio and the types of light, which the command line needs too. Standard library only."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ LAMPS = (SUN, "point", "spot")
 
 
 def camera_aspect(camera: Value) -> float | None:
-    """Width over height that the camera was made for; None where it takes any."""
+    """Return the camera's width over height, or None if it does not specify one."""
     if camera.choice("type", "", (PERSPECTIVE, "orthographic")) == PERSPECTIVE:
         return camera.required(PERSPECTIVE).number("aspectRatio", 0.0, low=0.0, high=1e6) or None
     lens = camera.required("orthographic")

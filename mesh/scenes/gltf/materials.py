@@ -1,8 +1,8 @@
 """Materials: metallic-roughness and every KHR_materials extension that `description.Material` has.
 
-Occlusion is not read: the path tracer finds it itself. An extension may be absent, which reads as an empty object, so that the extension's defaults apply; those
-whose mere presence means something (unlit, emissive strength) are looked for. Source: glTF 2.0, section
-3.9, and the extensions' own texts, from which the ranges checked here are taken.
+Occlusion is not read, because the path tracer computes it. An absent extension reads as an empty object, so that its
+defaults apply. Only for an extension such as unlit does presence itself matter. Source: glTF 2.0, section 3.9, and
+the extensions' specifications, which also give the ranges that are checked here.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ class MaterialCollector:
         return len(self._values)
 
     def want(self, index: int) -> int:
-        """Ask for material `index` of the file (-1: glTF's default one); its place in the scene's tuple."""
+        """Request the file's material `index`, or glTF's default for -1. Return its index in the scene's materials."""
         if index not in self._places:
             self._places[index] = len(self._materials)
             default = Material(name="default")
@@ -91,7 +91,7 @@ def _surface(value: Value, textures: TextureCollector) -> dict[str, Any]:
     specular = value.extension_or_empty("KHR_materials_specular")
     anisotropy = value.extension_or_empty("KHR_materials_anisotropy")
     refraction = value.extension_or_empty("KHR_materials_ior")
-    # 0 has a meaning of its own there.
+    # An IOR of 0 has a special meaning, so it is not clamped.
     ior = refraction.number("ior", 1.5) and refraction.factor("ior", 1.5, low=1.0, high=100.0)
     return {
         "ior": ior,

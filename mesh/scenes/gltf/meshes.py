@@ -33,9 +33,9 @@ class MorphTarget:
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Primitive:
-    """A mesh at rest, and how it bends: joints and weights (n, k), morph targets.
+    """A mesh at rest, with the joints and weights (n, k) and the morph targets that deform it.
 
-    `flat`: the normals were computed from the triangles, and are again after each deformation.
+    `flat` means that the normals were computed from the triangles, and are recomputed after each deformation.
     """
 
     mesh: Mesh
@@ -56,7 +56,7 @@ class MeshReader:
         variant: int,
         tangents: bool = True,
     ) -> None:
-        """Making tangents takes long, and cannot fail: who only looks for mistakes leaves it."""
+        """Pass `tangents=False` if you only check for errors. Computing tangents is slow, and cannot fail."""
         self._buffers = buffers
         self._accessors = accessors
         self._materials = materials
@@ -176,7 +176,7 @@ class MeshReader:
             return None, None
         joint = np.concatenate(joints, axis=1)
         weight = np.maximum(np.concatenate(weights, axis=1), 0.0)
-        # What no weight refers to may be any number.
+        # A joint index with zero weight may have any value.
         joint[weight == 0.0] = 0
         total = np.zeros(len(weight))
         for column in range(weight.shape[1]):
@@ -190,14 +190,14 @@ class MeshReader:
 
 
 def _tangent_uv(material: Material) -> int:
-    """Along which uv set the material wants tangents; 2 where it wants none."""
+    """Return the uv set for which the material needs tangents, or 2 if it needs none."""
     textures = material.normal_texture, material.clearcoat_normal_texture, material.anisotropy_texture
     found = [texture.texcoord for texture in textures if texture is not None]
     return found[0] if found else 0 if material.anisotropy > 0.0 else 2
 
 
 def _within(triangles: I32, count: int) -> I32:
-    """Those that name none but the first `count` vertices."""
+    """Return the triangles whose indices are all valid for `count` vertices."""
     if not triangles.size or (int(triangles.min()) >= 0 and int(triangles.max()) < count):
         return triangles
     return np.ascontiguousarray(triangles[((triangles >= 0) & (triangles < count)).all(axis=1)])

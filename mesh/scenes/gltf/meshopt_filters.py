@@ -63,7 +63,7 @@ def exponential(extension: Value, data: bytes, stride: int) -> bytes:
 
 
 def _rounded(values: F64) -> F64:
-    """To whole numbers, halves away from nought."""
+    """Round to whole numbers, with halves away from zero."""
     return np.trunc(values + np.where(values >= 0.0, 0.5, -0.5))
 
 

@@ -13,7 +13,7 @@ _MASK = 0xFFFFFFFF
 
 
 class StreamEnds(Exception):
-    """A compressed stream is shorter than what it promises, or is none at all."""
+    """A compressed stream is truncated, or has the wrong header."""
 
 
 class _Reader:
@@ -74,7 +74,7 @@ class _Fifos:
 
 
 def decode_triangles(data: memoryview, count: int) -> list[int]:
-    """`count` indices, three a triangle, each triangle one code byte and now and then more."""
+    """Decode `count` indices, three for each triangle. A triangle takes one code byte, and sometimes extra bytes."""
     if not data or data[0] != _TRIANGLES_HEADER:
         raise StreamEnds("it does not have a triangle stream header")
     triangles = count // 3

@@ -1,6 +1,7 @@
-"""How much memory a scene needs at least to be rendered, from its JSON alone. Standard library only.
+"""Estimates the minimum memory for rendering a scene, from its JSON alone. Standard library only.
 
-Known at submit, so that no machine begins what it cannot end; and said to people where none can.
+It is known at submission, so a machine does not start a scene that cannot fit, and the user is notified if it fits on
+none.
 """
 
 from __future__ import annotations
@@ -11,15 +12,17 @@ from mesh.scenes.gltf.cursor import Value
 from mesh.scenes.gltf.document import MAX_IMPLIED_ELEMENTS, TRIANGLES, Document
 from mesh.scenes.gltf.hierarchy import GltfNode
 
-_TRIANGLE = 100
-"""Bytes: a triangle's part of its tree, and of what its shading knows, with its vertices."""
-_INSTANCE = 1500
-"""Bytes of one copy of a mesh, while it is placed: its transforms in the scene and in the renderer's tables, and its part
-of a tree."""
+_TRIANGLE_BYTES = 100
+"""The bytes for one triangle: its share of the acceleration tree, its shading data and its vertices."""
+_INSTANCE_BYTES = 1500
+"""The bytes for one instance while it is placed: its transforms in the scene and the renderer, and its share of a tree."""
 
 
 def least_memory(document: Document, nodes: Sequence[GltfNode]) -> int:
-    """Bytes. Measured on large scenes, rounded down; textures, which are bounded anyway, and deformation not counted."""
+    """Return a lower bound in bytes. The factors were measured on large scenes, and rounded down.
+
+    Textures, whose size is limited anyway, and deformation are not counted.
+    """
     accessors, views = document.objects("accessors"), document.objects("bufferViews")
     meshes = document.objects("meshes")
     instances = 0
@@ -32,11 +35,11 @@ def least_memory(document: Document, nodes: Sequence[GltfNode]) -> int:
         instances += len(primitives) * _copies(node.value, accessors, views)
         if mesh not in shown:
             shown[mesh] = sum(_triangles(primitive, accessors, views) for primitive in primitives)
-    return sum(shown.values()) * _TRIANGLE + instances * _INSTANCE
+    return sum(shown.values()) * _TRIANGLE_BYTES + instances * _INSTANCE_BYTES
 
 
 def _copies(node: Value, accessors: Sequence[Value], views: Sequence[Value]) -> int:
-    """How often the node's mesh stands."""
+    """Return how many instances of its mesh the node has."""
     extension = node.extension("EXT_mesh_gpu_instancing")
     if extension is None:
         return 1
@@ -46,7 +49,7 @@ def _copies(node: Value, accessors: Sequence[Value], views: Sequence[Value]) -> 
 
 
 def _triangles(primitive: Value, accessors: Sequence[Value], views: Sequence[Value]) -> int:
-    """About how many: three corners each, as strips and fans are rare."""
+    """Estimate a primitive's triangles as a third of its corners. That undercounts strips and fans, which are rare."""
     attributes = primitive.child("attributes")
     if attributes is None or primitive.integer("mode", TRIANGLES) < TRIANGLES:
         return 0
@@ -55,11 +58,13 @@ def _triangles(primitive: Value, accessors: Sequence[Value], views: Sequence[Val
 
 
 def _count(owner: Value, key: str, accessors: Sequence[Value], views: Sequence[Value]) -> int:
-    """Elements of an accessor; of one that claims more than its bytes can hold, no more than these."""
+    """Return an accessor's element count, capped by the bytes of its buffer view, or by `MAX_IMPLIED_ELEMENTS`
+    without one.
+    """
     index = owner.index(key, len(accessors), "accessors")
     if index < 0:
         return 0
     accessor = accessors[index]
     view = accessor.index("bufferView", len(views), "bufferViews")
-    most = MAX_IMPLIED_ELEMENTS if view < 0 else views[view].integer("byteLength")
-    return min(accessor.integer("count"), most)
+    max_count = MAX_IMPLIED_ELEMENTS if view < 0 else views[view].integer("byteLength")
+    return min(accessor.integer("count"), max_count)

@@ -34,7 +34,7 @@ from mesh.scenes.matrices import IDENTITY, Matrix, determinant3
 
 @dataclass(frozen=True, slots=True)
 class Placement:
-    """One primitive in the tree: which, at which node, in which copies, bent by which skin; and as which object."""
+    """A primitive at a node of the tree, with its instances, skin and morph weights."""
 
     primitive: int
     place: int
@@ -42,23 +42,23 @@ class Placement:
     skin: Skin | None
     rest_weights: tuple[float, ...]
     name: str
-    """The node's, where it has one; else the mesh's."""
+    """The object's name: that of the node if it has one, and otherwise that of the mesh."""
 
 
 @dataclass(frozen=True, slots=True)
 class Choices:
-    """What of the file is meant, by name; empty for its own choice."""
+    """What to select from the file, by name. An empty name means the file's default."""
 
     scene: str = ""
     clip: str = ""
     variant: str = ""
     without: tuple[str, ...] = ()
-    """Images that nothing shows, as `images[3]`."""
+    """The images to leave out, in the form `images[3]`."""
 
 
 @dataclass(frozen=True, slots=True)
 class _Read:
-    """Everything but the pixels."""
+    """A parsed file whose images are not decoded yet."""
 
     document: Document
     images: Images
@@ -93,7 +93,7 @@ def check_gltf(
     locate: Callable[[str], Path],
     times: Iterable[float],
 ) -> Findings:
-    """What `open_gltf` would find, and the scene at these times, but for images all of which are told at once."""
+    """Run the checks of `open_gltf`, and evaluate the scene at `times`. Unreadable images are returned, and not raised."""
     read = _read(path, choices, foreseen, locate, tangents=False)
     for time in (0.0, *times):
         read.evaluator(time)
@@ -152,7 +152,7 @@ def target_count(mesh: Value) -> int:
 def _place(
     document: Document, nodes: tuple[GltfNode, ...], reader: MeshReader, accessors: Accessors
 ) -> tuple[tuple[Placement, ...], tuple[Primitive, ...]]:
-    """Reads every mesh that the scene shows, once, and says where it stands."""
+    """Read each mesh that the scene shows once, and return the placements and the primitives."""
     meshes, skins = document.objects("meshes"), document.objects("skins")
     names = document.names("meshes")
     place_of = {node.index: place for place, node in enumerate(nodes)}
@@ -185,7 +185,7 @@ def _place(
 
 
 def _rest_weights(node: Value, mesh: Value) -> tuple[float, ...]:
-    """The node's weights, else the mesh's, else noughts."""
+    """Return the node's morph weights, or else the mesh's, padded with zeros."""
     count = target_count(mesh)
     stated = node.all_numbers("weights") or mesh.all_numbers("weights")
     return (*stated, *(0.0,) * count)[:count]
@@ -222,7 +222,7 @@ class _Evaluator:
         moment = 0.0 if self._clip is None else self._clip.wrap(time, shift)
         worlds, weights = self._poses.at(moment)
         dimmers = () if self._clip is None else self._clip.dimmers
-        changes = {one.target: one.target.clamped(one.sampler.at(moment)) for one in dimmers}
+        changes = {dimmer.target: dimmer.target.clamped(dimmer.sampler.at(moment)) for dimmer in dimmers}
         instances: list[Instance] = []
         for placement in self._placements:
             morph = weights.get(placement.place, placement.rest_weights)
@@ -243,7 +243,7 @@ class _Evaluator:
     def _instances(
         self, placement: Placement, worlds: list[Matrix], weights: tuple[float, ...]
     ) -> list[Instance]:
-        """A skinned mesh stands in the world by its joints alone; what has no extent is left out."""
+        """Return a placement's instances. Only its joints position a skinned mesh. Singular transforms are left out."""
         deformed = self._deformed(placement, worlds, weights)
         world = worlds[placement.place]
         transforms: Iterable[F64] = ()

@@ -1,7 +1,7 @@
-"""What a channel of an animation moves, as a JSON pointer: of a node, or by KHR_animation_pointer of a lamp or a camera.
+"""The targets of animation channels as JSON pointers: nodes, and with KHR_animation_pointer also lights and cameras.
 
-Standard library only, since submit wants to know which clips move the same things. Source: the extension's own text; its
-templates for nodes, punctual lights and cameras. Materials are packed once and stand still.
+Standard library only, because submission needs to know which clips animate the same things. Source: the extension's
+templates for nodes, punctual lights and cameras. Materials are packed once, so they cannot be animated.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ _LAMP = re.compile(
     r"/extensions/KHR_lights_punctual/lights/(0|[1-9]\d{0,15})/(color|intensity|range|spot[./](?:inner|outer)ConeAngle)"
 )
 _CAMERA = re.compile(r"/cameras/(0|[1-9]\d{0,15})/(perspective/yfov|orthographic/[xy]mag)")
-_UNSEEN = re.compile(r"/cameras/\d+/(perspective|orthographic)/z(near|far)")
-"""Cameras have no near and far planes here, so that nobody misses these."""
+_CLIP_PLANES = re.compile(r"/cameras/\d+/(perspective|orthographic)/z(near|far)")
+"""Our cameras have no near and far planes, so animating these needs no warning."""
 
 _BOUNDS = {
     "innerConeAngle": (0.0, math.pi / 2.0),
@@ -32,12 +32,12 @@ _BOUNDS = {
     "xmag": (1e-9, MAX_MAGNITUDE),
     "ymag": (1e-9, MAX_MAGNITUDE),
 }
-"""A spline may swing beyond what the static value may be; others must not be below 0."""
+"""The ranges to clamp to, because a spline may overshoot. Other properties must not be negative."""
 
 
 @dataclass(frozen=True, slots=True)
 class Property:
-    """A number, or three, of the object that stands at `where` in the file."""
+    """A scalar or three-component property of the object at the JSON path `where`."""
 
     where: str
     keys: tuple[str, ...]
@@ -49,7 +49,7 @@ class Property:
 
 
 def pointer_of(channel: Value) -> str:
-    """Empty where it is nothing that glTF knows."""
+    """Return a channel's target as a JSON pointer, or an empty string if glTF defines no such target."""
     target = channel.required("target")
     extension = target.extension("KHR_animation_pointer")
     if extension is not None:
@@ -59,7 +59,7 @@ def pointer_of(channel: Value) -> str:
 
 
 def node_path(pointer: str) -> tuple[int, str] | None:
-    """The node and what of it, where the pointer is to one."""
+    """Return the node index and property that a pointer refers to, or None if it does not refer to a node."""
     match = _NODE.fullmatch(pointer)
     return None if match is None else (int(match[1]), match[2])
 
@@ -75,16 +75,16 @@ def lamp_or_camera(pointer: str) -> Property | None:
 
 
 def changes_nothing(pointer: str) -> bool:
-    return _UNSEEN.fullmatch(pointer) is not None
+    return _CLIP_PLANES.fullmatch(pointer) is not None
 
 
 def overlaid(value: Value, changes: Mapping[Property, tuple[float, ...]]) -> Value:
-    """The object as it is at a moment at which `changes` hold."""
+    """Return the object with those of the animated `changes` that belong to it."""
     fields = dict(value.fields)
-    for one, numbers in changes.items():
-        if one.where == value.where:
-            content = list(numbers) if one.width > 1 else numbers[0]
-            *parents, key = one.keys
+    for animated, numbers in changes.items():
+        if animated.where == value.where:
+            content = list(numbers) if animated.width > 1 else numbers[0]
+            *parents, key = animated.keys
             if parents:
                 held = fields.get(parents[0])
                 fields[parents[0]] = {**(held if isinstance(held, dict) else {}), key: content}

@@ -1,6 +1,6 @@
-"""Where every node is at a time: rest poses, animated channels, and world transforms.
+"""Computes the nodes' world transforms at a time, from their rest poses and animation channels.
 
-What no channel moves, directly or through an ancestor, is worked out once.
+The transform of a node that is not animated, directly or through an ancestor, is computed only once.
 """
 
 from __future__ import annotations
@@ -61,7 +61,7 @@ def _local(node: GltfNode, parts: Mapping[str, tuple[float, ...]]) -> Matrix:
     if node.matrix is not None:
         if not parts.keys() - {WEIGHTS}:
             return node.matrix
-        # Files should not animate such nodes; where they do, what is not animated stays as the matrix has it.
+        # glTF forbids animating a node with a matrix. If a file does, the other components come from the matrix.
         rest = decompose(node.matrix)
     translation, rotation, scale = rest
     return compose(

@@ -16,15 +16,17 @@ class TextureCollector:
     """The textures and samplers of one document."""
 
     def __init__(self, root: Value, images: Images, without: Collection[str] = ()) -> None:
-        """`without` are places of images that nothing shows, such as `images[3]`."""
+        """`without` lists the images to leave out, in the form `images[3]`."""
         self._textures = root.objects("textures")
         self._samplers = root.objects("samplers")
         self._images = images
         self._without = without
 
     def read(self, owner: Value | None, key: str, gloss: float | None = None) -> Texture | None:
-        """The texture that `owner[key]` describes, None where there is none or it has no usable image. With `gloss` it is
-        one of glossiness in alpha, and becomes one of roughness in green (`Images.want`)."""
+        """Return the texture that `owner[key]` describes, or None if there is none or it has no usable image.
+
+        With `gloss`, glossiness in its alpha is converted to roughness in green (`Images.want`).
+        """
         info = None if owner is None else owner.child(key)
         if info is None:
             return None

@@ -15,9 +15,9 @@ from mesh.scenes.errors import UnsafeReference
 from mesh.scenes.gltf.cursor import Value
 
 POINTER = b"version https://git-lfs"
-"""How a file begins that only points to the real one, which `git lfs pull` fetches."""
+"""The start of a Git LFS pointer file. `git lfs pull` replaces it with the real file."""
 PADDING = 3
-"""Bytes that some count at the end of a buffer and do not write, or write and do not count."""
+"""The padding bytes that some exporters count in a buffer's length but do not write, or write but do not count."""
 
 _RESERVED = frozenset('<>:"|?*')
 

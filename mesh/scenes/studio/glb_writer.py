@@ -26,7 +26,7 @@ _ARRAY_BUFFER, _ELEMENT_BUFFER = 34962, 34963
 
 
 class GlbWriter:
-    """One file in the making. Every `add_` returns the index that others refer to."""
+    """Builds one file. Most `add_` methods return the index by which other objects refer to the new one."""
 
     def __init__(self) -> None:
         self._binary = bytearray()
@@ -84,7 +84,7 @@ class GlbWriter:
         return self._add("cameras", {"name": name, "type": "perspective", "perspective": lens})
 
     def add_lamp(self, fields: Json) -> Json:
-        """A punctual light; what `add_node` takes as `extensions` to place it."""
+        """Add a punctual light, and return the `extensions` with which `add_node` places it."""
         self._extensions.add("KHR_lights_punctual")
         self._lamps.append(fields)
         return {"KHR_lights_punctual": {"light": len(self._lamps) - 1}}
