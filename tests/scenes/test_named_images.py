@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from mesh.scenes.gltf.cursor import Value
-from mesh.scenes.gltf.images import _NAMED, _name
+from mesh.scenes.gltf.images import _MAX_QUOTED, _name
 
 
 @pytest.mark.parametrize(
@@ -17,7 +17,7 @@ from mesh.scenes.gltf.images import _NAMED, _name
         ({"uri": "data:image/png;base64,AAAA"}, ""),
         ({"bufferView": 3, "name": "Wood"}, "Wood"),
         ({"bufferView": 3}, ""),
-        ({"uri": "x" * 500}, "x" * _NAMED),
+        ({"uri": "x" * 500}, "x" * _MAX_QUOTED),
     ],
 )
 def test_an_image_is_called_as_its_file(image: dict[str, object], called: str) -> None:
