@@ -28,6 +28,13 @@ class CheckResult:
     reported_by: str = ""
     """The other machine that wrote the text or a command in it. Read such a command before you run it."""
 
+    @property
+    def marked_fix(self) -> str:
+        """The fix, with a warning if it is another machine's text."""
+        if not (self.fix and self.reported_by):
+            return self.fix
+        return f"{self.reported_by} suggests (its own text, read it before you run anything): {self.fix}"
+
 
 @dataclass(frozen=True, slots=True)
 class DoctorRequest:

@@ -107,10 +107,10 @@ def _check_without_node(paths: Paths, config: NodeConfig, reason: MeshError) -> 
     return [node, *trio.run(partial(check_offline, paths, config, ports_are_free=stopped))]
 
 
-def _fix_heading(result: CheckResult) -> str:
+def _fix_line(result: CheckResult) -> str:
     if result.reported_by:
-        return f"{result.reported_by} suggests (its own text, read it before you run anything)"
-    return "Fix" if result.kind else f"Fix on {result.machine}"
+        return result.marked_fix
+    return f"Fix: {result.fix}" if result.kind else f"Fix on {result.machine}: {result.fix}"
 
 
 def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
@@ -124,7 +124,7 @@ def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
             mark, colour = _STYLES[one.severity]
             click.echo(f"  {click.style(mark, fg=colour)} {one.check:<12}  {one.message}")
             if one.fix:
-                click.echo(f"    {'':<12}  {_fix_heading(one)}: {one.fix}")
+                click.echo(f"    {'':<12}  {_fix_line(one)}")
     counts = Counter(one.severity for one in results)
     click.echo(
         f"\n{plural(counts[Severity.PROBLEM], 'problem')}, {plural(counts[Severity.WARNING], 'warning')}."

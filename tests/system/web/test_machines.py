@@ -158,3 +158,18 @@ def test_a_machine_is_promoted_restarted_stopped_woken_and_removed(farm, pages, 
     expect(page.locator("tbody .name strong")).to_have_text(["desk", "render1", "render2"])
     go(page, f"/machines/{node}")
     expect(page.get_by_role("heading", name="This machine is not in the farm")).to_be_visible()
+
+
+def test_a_check_marks_the_fix_that_another_machine_wrote(pages):
+    result = {"check": "disk", "severity": "warning", "message": "It is full.", "machine": "render1"}
+    results = [{**result, "fix": "Run `rm x`.", "reported_by": "render1"}, {**result, "fix": "Free 3 GB."}]
+    page = pages.visit("/machines")
+    page.route("**/v1/doctor", lambda route: route.fulfill(json={"results": results}), times=1)
+
+    findings = choose(page, "Check all").get_by_role("log").locator(".callout")
+
+    marked = "render1 suggests (its own text, read it before you run anything): Run `rm x`."
+    expect(findings.first).to_contain_text(marked)
+    expect(findings.last).to_contain_text("Free 3 GB.")
+    expect(findings.last).not_to_contain_text("suggests")
+    page.keyboard.press("Escape")

@@ -76,7 +76,9 @@ def farm(width=80, height=24, *, name="film", text=LOG):
         f"/v1/jobs/{film.job}/frames/5/log": FrameLog(attempts),
         f"/v1/jobs/{film.job}/frames/6/log": FrameLog(()),
         f"/v1/jobs/{film.job}/frames/7/log": FrameLog((LoggedAttempt("grace", True, 0.0, None, "Sample 3"),)),
-        f"/v1/nodes/{grace.node}/disks": DoctorReport((warned("disk", "Only 2 GB free.", "Free 3 GB."),)),
+        f"/v1/nodes/{grace.node}/disks": DoctorReport(
+            (replace(warned("disk", "Only 2 GB free.", "Free 3 GB."), reported_by="grace"),)
+        ),
         "/v1/sites": sites,
     }
     events = (
@@ -180,7 +182,7 @@ def test_a_machine_shows_its_cards_memory_disk_route_and_last_errors():
     for words in (
         "cards RTX 4090",
         "memory 64.0 GB",
-        "disk Only 2 GB free. Free 3 GB.",
+        "disk Only 2 GB free. grace suggests (its own text, read it before you run anything): Free 3 GB.",
         "through the relay ada",
     ):
         assert words in view.text

@@ -78,7 +78,7 @@ class MachineScreen(PageScreen):
             line
             for disk in report.results
             for line in paragraph(
-                f"{disk.message} {disk.fix}".strip(), width, _DISK_STYLES[disk.severity], label
+                f"{disk.message} {disk.marked_fix}".strip(), width, _DISK_STYLES[disk.severity], label
             )
         ]
 

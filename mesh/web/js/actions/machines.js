@@ -107,9 +107,22 @@ export function checkMachines(machines) {
   return showFindings(
     `Check of ${machines.length > 0 ? named(machines) : "all machines"}`,
     report.then(({ results }) =>
-      results.map((one) => ({ tone: tones[one.severity], subject: one.machine, text: one.message, advice: one.fix })),
+      results.map((one) => ({
+        tone: tones[one.severity],
+        subject: one.machine,
+        text: one.message,
+        advice: markedFix(one),
+      })),
     ),
   );
+}
+
+/**
+ * Another machine's fix is untrusted text, so it says who wrote it.
+ * @param {Api.CheckResult} result
+ */
+function markedFix({ fix, reported_by }) {
+  return fix && reported_by ? `${reported_by} suggests (its own text, read it before you run anything): ${fix}` : fix;
 }
 
 /**
