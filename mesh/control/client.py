@@ -21,6 +21,7 @@ from mesh.api.terms import JobTerms
 from mesh.config.paths import with_home
 from mesh.errors import ExitCode, MeshError
 from mesh.model.frames import parse_frames
+from mesh.model.problems.actions import job_command
 from mesh.model.status import ENDED, JobState, JobStatus
 
 if TYPE_CHECKING:
@@ -34,7 +35,7 @@ _POLL_SECONDS = 0.25
 
 
 class JobIncomplete(MeshError):
-    """{name} is {state}, with {done} of its {total} frames rendered. Those were written. `mesh show {job}` has the details."""
+    """{name} is {state}, with {done} of its {total} frames rendered. Those were written. `{command}` has the details."""
 
     kind = "JobIncomplete"
     exit_code = ExitCode.FRAMES_FAILED
@@ -152,6 +153,7 @@ class Client(ApiClient):
                 done=status.frames_done,
                 total=status.frames_total,
                 job=status.short,
+                command=job_command("show", status.short),
             )
         if status.outdated:
             logger.warning("%s is outdated: %s", status.name, status.outdated)

@@ -17,6 +17,7 @@ from mesh.model.job_machines import BuildFrames, JobMachines
 from mesh.model.kinds import Kind
 from mesh.model.live_status import LiveStatus
 from mesh.model.previews import LatestFrame
+from mesh.model.problems.actions import job_command
 from mesh.model.problems.problem import Problem, worst_first
 from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
@@ -454,7 +455,7 @@ class JobStatus:
 
     def command(self, action: str, options: str = "") -> str:
         """The command that applies `action` to the job, and the node to run it on if this one may not."""
-        return f"mesh {action} {self.short} {options}".strip() + (
+        return f"{job_command(action, self.short)} {options}".strip() + (
             f" (on {self.steered_on})" if self.steered_on else ""
         )
 

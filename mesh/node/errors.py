@@ -6,6 +6,7 @@ import difflib
 from collections.abc import Iterable
 
 from mesh.errors import ExitCode, MeshError
+from mesh.model.problems.actions import job_command
 from mesh.model.status import JobState
 
 
@@ -104,7 +105,7 @@ class JobHasEnded(MeshError):
     def __init__(self, name: str, state: JobState, action: str, job: str = "JOB") -> None:
         ended = "has failed" if state is JobState.FAILED else f"is {state.value}"
         wanted = state is JobState.CANCELLED and action in ("resume", "retry", "rerender")
-        instead = f" To render it again, run: mesh resubmit {job}" if wanted else ""
+        instead = f" To render it again, run: {job_command('resubmit', job)}" if wanted else ""
         super().__init__(name=name, ended=ended, action=action, instead=instead)
 
 

@@ -107,7 +107,7 @@ def test_a_row_and_the_render_window_tell_trouble_from_routine():
     stuck, queued = waiting(job_machines.machines_removed), waiting(job_controls.queued, place="queued, 2nd")
 
     assert (row_end([stuck], stuck)[1], row_end([queued], queued)[1]) == ("ERROR", "NONE")
-    assert at_words(stuck) == "it may run only on nodes that were removed from the mesh"
+    assert at_words(stuck) == "it may run only on machines that were removed from the farm"
     assert at_words(queued) == "queued, 2nd"
 
 

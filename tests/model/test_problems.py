@@ -10,11 +10,11 @@ import pytest
 
 from mesh.api.convert import from_json, to_json
 from mesh.model.ids import JobId
-from mesh.model.problems.actions import JobRef
+from mesh.model.problems.actions import JobRef, frames_option, job_command
 from mesh.model.problems.fix import FixRole
 from mesh.model.problems.kind import MAX_SHORT
-from mesh.model.problems.kinds import job_controls, job_dependencies, job_machines, job_results
-from mesh.model.problems.problem import Problem, worst_first
+from mesh.model.problems.kinds import job_controls, job_dependencies, job_machines, job_results, network
+from mesh.model.problems.problem import Problem, ProblemSubject, worst_first
 from mesh.model.problems.table import all_kinds, areas
 
 JOB, OTHER = JobRef(JobId(b"a" * 32), "comp"), JobRef(JobId(b"b" * 32), "a very long name " * 4)
@@ -68,3 +68,16 @@ def test_only_an_admins_login_gets_a_button_for_another_machines_job():
 def test_an_argument_stays_one_word():
     fix = JOB.switch_build("4.5 it's $new").offer("Switch")
     assert shlex.split(fix.command) == ["mesh", "resubmit", JOB.short, "--build", "4.5 it's $new"]
+
+
+def test_a_site_without_its_only_relay_names_that_machine_and_then_a_new_invite():
+    site = ProblemSubject("site", "berlin", "berlin")
+    start, invite = network.lacks_relay(site, machines=("ada", "rack"), relays=("rack",)).fixes
+    assert start.text.startswith("Start the node on rack.")
+    assert "address has changed, run `mesh invite --internet`" in invite.text
+
+
+@pytest.mark.parametrize(("frames", "words"), [("1-3", ["--frames", "1-3"]), ("-3", ["--frames=-3"])])
+def test_an_error_proposes_its_command_with_the_short_id(frames, words):
+    command = job_command("rerender", JOB.id, *frames_option(frames))
+    assert command.split() == ["mesh", "rerender", JOB.short, *words]

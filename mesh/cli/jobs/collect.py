@@ -27,6 +27,7 @@ from mesh.model.delivery import UNDER_WAY, DeliveryState, Destination
 from mesh.model.frames import format_frames, frames_in_words, parse_frames
 from mesh.model.kinds import Kind
 from mesh.model.look import Look
+from mesh.model.problems.actions import job_command
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.node.storage.folder_lock import using
@@ -35,7 +36,7 @@ from mesh.ui.job_commands import open_command
 
 class ReplacedAndLost(MeshError):
     """Another job has replaced the files of {name}, and this machine no longer knows their folder. Name it, or another one,
-    with: mesh collect {job} --deliver -o FOLDER"""
+    with: {command}"""
 
     exit_code = ExitCode.USAGE
 
@@ -194,7 +195,8 @@ def _policy(*, overwrite_older: bool) -> Existing:
 def _note_lost_destination(job: JobStatus, pattern: OutputPattern, *, deliver: bool) -> None:
     """Raises ReplacedAndLost, because a delivery to the default folder would hide that the job's real files are gone."""
     if deliver and job.verdict is Verdict.REPLACED:
-        raise ReplacedAndLost(name=job.name, job=job.short)
+        command = job_command("collect", job.short, "--deliver", "-o", "FOLDER")
+        raise ReplacedAndLost(name=job.name, command=command)
     result = (
         f"{pattern} becomes its destination" if deliver else f"this command only writes a copy to {pattern}"
     )

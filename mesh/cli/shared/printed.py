@@ -11,8 +11,8 @@ from mesh.jobs.results.outputs import Format
 from mesh.jobs.spec.parts import look_words
 from mesh.model.ids import short
 from mesh.model.look import Look
+from mesh.model.problems.actions import job_command
 from mesh.model.status import JobStatus
-from mesh.system import commands
 
 _FLAGS = {
     Existing.REFUSE: (),
@@ -27,14 +27,14 @@ def collect_command(
 ) -> str:
     """The command that fetches the frames of `job` with the same destination and look. `output` and `formats` are the user's
     -o and --format, and `existing` specifies what happens to existing files."""
-    words = ["mesh", "collect", job]
+    words: list[str] = []
     if output:
         words += ["-o", output]
     if formats:
         words += ["--format", ",".join(formats)]
     words += look_words(look)
     words += _FLAGS[existing]
-    return commands.join(words)
+    return job_command("collect", job, *words)
 
 
 def note_if_stale(job: JobStatus) -> None:

@@ -23,8 +23,8 @@ from mesh.jobs.planning.whole import Submitted
 from mesh.jobs.spec.job_spec import SHARED
 from mesh.jobs.spec.parts import given_options, look_words
 from mesh.model.ids import short
+from mesh.model.problems.fix import command_line
 from mesh.model.words import harmless
-from mesh.system import commands
 
 
 class NodeCannotDeliver(MeshError):
@@ -133,13 +133,13 @@ def _check_parts_exist(job: SubmittedJob) -> None:
         words += ["--burn-in"] * spec.burn_in
         words += look_words(planned.scene.look)
         output = planned.movies[0].output
-        command = ("mesh", "encode", name, "-o", str(output), *words)
+        command = ("encode", name, "-o", str(output), *words)
         raise MovieNotSubmitted(**_remedy(command, output, overwrite=spec.overwrite))
     if job.package is None and planned.package is not None:
         from mesh.jobs.spec.package_values import command_words
 
         words = command_words(planned.package.request)
-        command = ("mesh", "package", name, *(word for word in words if word != "--overwrite"))
+        command = ("package", name, *(word for word in words if word != "--overwrite"))
         raise PackageNotSubmitted(
             **_remedy(command, planned.package.output, overwrite="--overwrite" in words)
         )
@@ -148,8 +148,8 @@ def _check_parts_exist(job: SubmittedJob) -> None:
 def _remedy(command: Sequence[str], output: Path, *, overwrite: bool) -> dict[str, str]:
     """The user may run the command much later, so it has --overwrite only if the message says what that replaces."""
     if overwrite and output.exists():
-        return {"action": f"Replace {output}", "command": commands.join((*command, "--overwrite"))}
-    return {"action": "Make it", "command": commands.join(command)}
+        return {"action": f"Replace {output}", "command": command_line((*command, "--overwrite"))}
+    return {"action": "Make it", "command": command_line(command)}
 
 
 def awaited_job(job: SubmittedJob) -> Awaited:

@@ -9,7 +9,7 @@ from collections.abc import Sequence
 import click
 
 from mesh.errors import MeshError, SeveralErrors
-from mesh.system import commands
+from mesh.model.problems.fix import command_line
 
 _ON_CPU = ("--device", "cpu")
 
@@ -35,7 +35,7 @@ def answer_refusal(error: MeshError, typed: Sequence[str]) -> list[str]:
         if click.confirm(question, default=True, err=True):
             return words
     lead = "To submit it with those options" if is_whole else "When you have fixed the rest"
-    proposal = ProposedCommand(lead=lead, command=commands.join(["mesh", "submit", *words]))
+    proposal = ProposedCommand(lead=lead, command=command_line(["submit", *words]))
     raise SeveralErrors((*error.each, proposal)) from error
 
 

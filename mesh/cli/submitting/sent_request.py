@@ -12,7 +12,7 @@ from mesh.cli.following.waiting import Awaited
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.jobs.planning.plan import PlannedJob
-from mesh.system import commands
+from mesh.model.problems.fix import command_line
 
 if TYPE_CHECKING:
     from mesh.cli.submitting.updating import AwaitedFilm
@@ -79,4 +79,4 @@ class SentRequest:
         words = list(self._typed)
         if not all(job.update for job in self._planned):
             words = ["--update", *(word for word in words if word not in _INSTEAD_OF_UPDATE)]
-        return commands.join(["mesh", "submit", *words])
+        return command_line(["submit", *words])

@@ -17,6 +17,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, short
 from mesh.model.inputs import Inputs
 from mesh.model.look import Look
+from mesh.model.problems.actions import frames_option, job_command
 from mesh.model.traits import Picture
 
 if TYPE_CHECKING:
@@ -27,7 +28,11 @@ MAX_INPUT_BYTES = 64 << 30
 
 
 class BadInput(MeshError):
-    """Frame {frame} of job {job} cannot be read: {reason}. Render it again with: mesh rerender {job} --frames {frame}"""
+    """Frame {frame} of job {job} cannot be read: {reason}. Render it again with: {command}"""
+
+    def __init__(self, frame: int, job: str, reason: object) -> None:
+        command = job_command("rerender", job, *frames_option(str(frame)))
+        super().__init__(frame=frame, job=job, reason=reason, command=command)
 
     kind = "BadInput"
 

@@ -32,6 +32,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import FrameSet, format_frames, parse_frames
 from mesh.model.ids import Digest
 from mesh.model.look import Look, Remark
+from mesh.model.problems.actions import job_command
 from mesh.model.status import ENDED, JobStatus, MeshStatus
 from mesh.model.traits import Picture
 from mesh.system import files as system_files
@@ -418,7 +419,7 @@ class Collector:
 
     def _give_up(self, job: JobStatus) -> MeshError:
         if in_use := self.outstanding.file_in_use():
-            advice = f"Then run `mesh collect {job.short}` with --overwrite-older. Finished frames are not rendered twice."
+            advice = f"Then run `{job_command('collect', job.short)}` with --overwrite-older. Finished frames are not rendered twice."
             return FileInUse(reason=f"{in_use} {advice}", code=in_use.exit_code)
         count = "A frame" if len(self._results.ready) == 1 else f"{len(self._results.ready)} frames"
         reason = next(iter(self.outstanding.held.values()))

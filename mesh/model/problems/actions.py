@@ -11,7 +11,7 @@ from typing import Any
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, NodeId, short
-from mesh.model.problems.fix import Action, FixRequest, FixRole
+from mesh.model.problems.fix import Action, FixRequest, FixRole, command_line
 from mesh.model.problems.problem import ProblemSubject, SubjectKind
 
 _ADMINS = "an admin node"
@@ -125,6 +125,16 @@ class JobRef:
         request = FixRequest(f"/v1/jobs/{self.id.hex()}/{route}", body or {}, confirm)
         role = FixRole.ARTIST if self.is_own else FixRole.ADMIN
         return replace(self.command(*words, role=role), label=label, request=request)
+
+
+def job_command(name: str, job: JobId | str, *options: str) -> str:
+    """Return `mesh NAME JOB OPTIONS` for an error or a note. A text is the job's short ID, or a placeholder."""
+    return command_line((name, job if isinstance(job, str) else short(job), *options))
+
+
+def frames_option(frames: str) -> tuple[str, ...]:
+    """A negative frame would look like an option if it stood alone."""
+    return (f"--frames={frames}",) if frames.startswith("-") else ("--frames", frames)
 
 
 def look_at(*arguments: str, where: str = "") -> Action:

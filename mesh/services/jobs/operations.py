@@ -20,6 +20,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.kinds import Kind, kind_of, rules_of
+from mesh.model.problems.actions import job_command
 from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from mesh.model.words import plural
@@ -46,7 +47,7 @@ class JobIsNeeded(MeshError):
 
 
 class BakeIsGone(MeshError):
-    """The bake that {name} reads was cancelled or is no longer kept. Bake and render it again with: mesh resubmit {job}"""
+    """The bake that {name} reads was cancelled or is no longer kept. Bake and render it again with: {command}"""
 
     kind = "BakeIsGone"
 
@@ -87,7 +88,7 @@ class NodeJobOperations:
                 name=view.manifest.name, state=JobState.CANCELLED, action="rerender", job=short(job)
             )
         if (inputs := view.manifest.inputs) and inputs.dedicated and self._views.cancelled(inputs.job):
-            raise BakeIsGone(name=view.manifest.name, job=short(job))
+            raise BakeIsGone(name=view.manifest.name, command=job_command("resubmit", job))
         text, chosen = frames_to_rerender(
             request.frames, view.manifest, short(job), self._views.rerenders(job)
         )
@@ -104,7 +105,7 @@ class NodeJobOperations:
         self._node.feed(sched.RerenderFrames((segments or view).job, text))
         notes = dependents.record() + [
             f"reuse has given {self._node.directory.job_name(other)} the same pixels in other frames. "
-            f"If they are wrong too, run: mesh rerender {short(other)} --frames={format_frames(frames)}"
+            f"If they are wrong too, run: {job_command('rerender', other, '--frames=' + format_frames(frames))}"
             for other, frames in self._views.twins_of_replaced(job).items()
             if other == job or not self._is_superseded(other)
         ]

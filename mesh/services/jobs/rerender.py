@@ -8,6 +8,7 @@ from mesh.api.bodies.jobs import ALL_FRAMES
 from mesh.errors import ExitCode, MeshError
 from mesh.model.frames import FrameSet, few_ranges, format_frames, parse_frames
 from mesh.model.manifest import Manifest
+from mesh.model.problems.actions import frames_option, job_command
 from mesh.model.rerenders import Rerender
 from mesh.node.errors import UnknownFrame
 from mesh.services.jobs.steering import MOST_LIMIT
@@ -25,7 +26,7 @@ class FramesTooScattered(MeshError):
 
 class TooManyRerenders(MeshError):
     """{name} has reached the limit of {limit} requests to render frames again. Render them as a new job with
-    `mesh resubmit {job} --frames {frames}`."""
+    `{command}`."""
 
     kind = "TooManyRerenders"
 
@@ -51,5 +52,6 @@ def frames_to_rerender(
     if len(text) > MOST_LIMIT or not few_ranges(text):
         raise FramesTooScattered()
     if len({text, *(one.frames for one in earlier)}) > MAX_RERENDERS:
-        raise TooManyRerenders(name=manifest.name, limit=MAX_RERENDERS, job=job, frames=format_frames(chosen))
+        command = job_command("resubmit", job, *frames_option(format_frames(chosen)))
+        raise TooManyRerenders(name=manifest.name, limit=MAX_RERENDERS, command=command)
     return text, chosen

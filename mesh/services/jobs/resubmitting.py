@@ -19,6 +19,7 @@ from mesh.model.frames import covers, parse_frames
 from mesh.model.ids import JobId, short
 from mesh.model.kinds import Kind, Succession, kind_of, rules_of
 from mesh.model.manifest import Manifest
+from mesh.model.problems.actions import job_command
 from mesh.model.status import ENDED
 from mesh.node.errors import NotYourJob
 from mesh.node.runtime import Node
@@ -34,7 +35,7 @@ from mesh.wire.jobs import EditName, Participation
 
 
 class BakeIsReused(MeshError):
-    """{name} was not resubmitted, because the farm reuses an identical bake. Bake it again with: mesh rerender {job} --frames all"""
+    """{name} was not resubmitted, because the farm reuses an identical bake. Bake it again with: {command}"""
 
     kind = "BakeIsReused"
 
@@ -100,7 +101,8 @@ class Resubmitter:
             request = joining(request, self._view(await self._submit(source, ResubmitRequest())))
         new = (await self._farm.submit(request)).job
         if new == old.job:
-            raise BakeIsReused(name=old.manifest.name, job=short(old.job))
+            command = job_command("rerender", old.job, "--frames", "all")
+            raise BakeIsReused(name=old.manifest.name, command=command)
         await self._farm.deliveries.inherit(new, old.job)
         if is_partial and request.options != old.manifest.options:
             await self._correct_recipe(new, old.manifest, request)

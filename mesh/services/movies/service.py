@@ -18,6 +18,7 @@ from mesh.media.codecs import MEDIA_TYPES
 from mesh.media.settings import MovieSettings
 from mesh.model.ids import Digest, JobId, short
 from mesh.model.manifest import Manifest
+from mesh.model.problems.actions import job_command
 from mesh.model.status import JobState
 from mesh.node.loading import load_module
 from mesh.node.runtime import Node
@@ -40,7 +41,7 @@ class UnknownMovie(MeshError):
 
 
 class MovieNotReady(MeshError):
-    """The movie {name} is not available on the farm. See why with: mesh show {job}"""
+    """The movie {name} is not available on the farm. See why with: {command}"""
 
     kind = "MovieNotReady"
 
@@ -96,7 +97,7 @@ class NodeMovies:
                 await revision.wait_change(revision.number)
         result = views.newest_final_result(view.job, frame)
         if result is None:
-            raise MovieNotReady(name=name, job=short(view.job))
+            raise MovieNotReady(name=name, command=job_command("show", view.job))
         file = await first_file(self._payloads.read(result.pixels, view, LONG_WAIT), result.size)
         read = partial(self._read, result.pixels, file.start)
         return StoredMovie(name, MEDIA_TYPES[settings.container], file.size, result.pixels.hex(), read)

@@ -10,7 +10,8 @@ import trio
 
 from mesh.api.bodies.previews import FrameLog, LoggedAttempt, WholeLog
 from mesh.errors import MeshError
-from mesh.model.ids import NodeId, short
+from mesh.model.ids import NodeId
+from mesh.model.problems.actions import job_command
 from mesh.model.words import harmless
 from mesh.node.previews.log_source import LogSource
 from mesh.node.rendering.whole_logs import log_id
@@ -25,7 +26,7 @@ _WAIT_SECONDS = 2.0
 
 
 class NoSuchLog(MeshError):
-    """Frame {frame} of {name} has no {what}. To list its attempts, run: mesh logs {job} {frame}"""
+    """Frame {frame} of {name} has no {what}. To list its attempts, run: {command}"""
 
     kind = "NoSuchLog"
 
@@ -58,7 +59,8 @@ async def whole_log(node: Node, source: LogSource, view: JobView, frame: int, wa
     chosen = wanted or next(reversed(attempts), "")
     if chosen not in attempts:
         what = f"attempt with the log {wanted[:40]!r}" if wanted else "finished attempt with a log"
-        raise NoSuchLog(frame=frame, name=view.manifest.name, what=what, job=short(view.job))
+        command = job_command("logs", view.job, str(frame))
+        raise NoSuchLog(frame=frame, name=view.manifest.name, what=what, command=command)
     attempt = attempts[chosen]
     try:
         log = await source.whole(attempt.node, view.job, bytes.fromhex(chosen))

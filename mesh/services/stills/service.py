@@ -13,6 +13,7 @@ from mesh.errors import MeshError
 from mesh.jobs.progressive import check_limits
 from mesh.model.ids import JobId, short
 from mesh.model.previews import PREVIEW_SIDE
+from mesh.model.problems.actions import job_command
 from mesh.model.status import ENDED, JobState
 from mesh.node.errors import JobHasEnded
 from mesh.node.loading import load_module
@@ -128,18 +129,18 @@ def ordinary_job_remedy(job: JobId, state: JobState) -> str:
     """What to do instead of finishing or continuing a job that is not progressive."""
     if state in ENDED:
         return "To get a still that you can finish and continue, submit the scene with --progressive."
-    resume = f"To resume it, run: mesh resume {short(job)}. " if state is JobState.PAUSED else ""
-    return f"{resume}To stop it, run: mesh cancel {short(job)}"
+    resume = f"To resume it, run: {job_command('resume', job)}. " if state is JobState.PAUSED else ""
+    return f"{resume}To stop it, run: {job_command('cancel', job)}"
 
 
 def _why_not_continued(view: JobView, still: StillView, noise_limit: float) -> str:
     job, total = short(view.job), view.manifest.divisions
     if view.state is JobState.CANCELLED:
-        return f"it is cancelled. Start it again with `mesh resubmit {job}`"
+        return f"it is cancelled. Start it again with `{job_command('resubmit', job)}`"
     if view.state is JobState.FAILED:
-        return f"it has failed. Try again with `mesh retry {job}`"
+        return f"it has failed. Try again with `{job_command('retry', job)}`"
     if view.state is JobState.PAUSED:
-        return f"it is paused. Resume it with `mesh resume {job}`"
+        return f"it is paused. Resume it with `{job_command('resume', job)}`"
     if view.state is not JobState.DONE:
         return "it is not done yet"
     if not still.stopped_by or still.samples >= total:

@@ -14,13 +14,14 @@ from mesh.errors import MeshError
 from mesh.jobs.kinds.bake.submitting import baking_of
 from mesh.jobs.results.reader import ResultReader
 from mesh.jobs.submission import Prepared
-from mesh.model.ids import JobId, short
+from mesh.model.ids import JobId
+from mesh.model.problems.actions import job_command
 from mesh.system import files
 from mesh.system.staging import staging_folder
 
 
 class BakeUnusable(MeshError):
-    """{reason} Bake it again with `mesh rerender {job} --frames all`, then repeat this command."""
+    """{reason} Bake it again with `{command}`, then repeat this command."""
 
     kind = "BakeUnusable"
 
@@ -36,7 +37,8 @@ def fetch_caches(client: ApiClient, prepared: Prepared, jobs: Sequence[JobId], f
             except MeshError as error:
                 if error.kind != "BadCache":
                     raise
-                raise BakeUnusable(reason=error, job=short(job)) from error
+                command = job_command("rerender", job, "--frames", "all")
+                raise BakeUnusable(reason=error, command=command) from error
 
 
 def write_baked_scene(

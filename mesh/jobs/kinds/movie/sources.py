@@ -37,6 +37,7 @@ from mesh.media.settings import ViewTransform
 from mesh.media.sound.plans import SoundSpan
 from mesh.model.frames import frames_in_words, parse_frames
 from mesh.model.ids import Digest, JobId
+from mesh.model.problems.actions import job_command
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
 from mesh.model.words import listed, plural
@@ -154,7 +155,7 @@ def planned_frames(
         command = "retry" if status.state is JobState.FAILED else "resubmit"
         reason = (
             f"it has ended without {frames_in_words(lacking)}. Choose other frames with --frames, "
-            f"or first run: mesh {command} {status.short}"
+            f"or first run: {job_command(command, status.short)}"
         )
         raise NoMovieFrames(name=status.name, reason=reason)
 

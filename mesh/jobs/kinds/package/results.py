@@ -12,6 +12,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.results.reader import ResultReader
 from mesh.model.frames import parse_frames
+from mesh.model.problems.actions import job_command
 from mesh.model.status import JobState, JobStatus
 from mesh.packages.reading.codestreams import MAX_FRAME_BYTES
 
@@ -77,7 +78,9 @@ class OrderedFrames:
                 parse_frames(detail.done) if detail.done else ()
             ):
                 raise _failed(
-                    source, "has failed", f"Run `mesh retry {source.short}`, and then this command again."
+                    source,
+                    "has failed",
+                    f"Run `{job_command('retry', source.short)}`, and then this command again.",
                 )
 
 
