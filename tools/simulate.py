@@ -26,15 +26,19 @@ def _arguments() -> argparse.Namespace:
     parser = argparse.ArgumentParser(prog="python -m tools.simulate", description=__doc__)
     parser.add_argument("scenario", choices=[*SCENARIOS, "all"])
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--seeds", metavar="A-B", help="a range of seeds instead of one")
-    parser.add_argument("--nodes", type=int, help="instead of the scenario's own number")
+    parser.add_argument("--seeds", metavar="A-B", help="run a range of seeds instead of one")
+    parser.add_argument("--nodes", type=int, help="the number of nodes, instead of the scenario's default")
+    parser.add_argument("--sites", type=int, default=1, metavar="N", help="spread the nodes over N sites")
     parser.add_argument(
-        "--sites", type=int, default=1, metavar="N", help="the nodes are dealt out to so many"
+        "--jobs", type=int, default=1, metavar="PROCESSES", help="run this many processes in parallel"
     )
-    parser.add_argument("--jobs", type=int, default=1, metavar="PROCESSES", help="side by side")
     parser.add_argument("--log", action="store_true", help="print every step and effect")
     parser.add_argument(
-        "--check-every", type=int, default=1, metavar="N", help="steps between two checks; 0 never"
+        "--check-every",
+        type=int,
+        default=1,
+        metavar="N",
+        help="check the invariants every N steps, or never for 0",
     )
     return parser.parse_args()
 

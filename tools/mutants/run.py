@@ -130,9 +130,11 @@ def _test(root: Path, sites: int, *tests: str) -> tuple[int, str]:
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.mutants.run", description=__doc__)
-    parser.add_argument("names", nargs="*", metavar="NAME", help="all by default")
+    parser.add_argument("names", nargs="*", metavar="NAME", help="the bugs to plant; all by default")
     parser.add_argument("--jobs", type=int, default=2)
-    parser.add_argument("--sites", type=int, default=1, help="simulated nodes are dealt out to so many")
+    parser.add_argument(
+        "--sites", type=int, default=1, help="spread the simulated nodes over this many sites"
+    )
     parser.add_argument("--sample", type=int, metavar="N", help="try only N of them, chosen at random")
     parser.add_argument("--seed", type=int, help="makes --sample repeatable")
     arguments = parser.parse_args()

@@ -41,9 +41,9 @@ def _caught(sim_farm: Farm, liar: int) -> float:
     bans = sim_farm.notifications(NodeConvicted)
     assert bans, "the liar was not caught"
     names = {event.node for _, _, event in bans if isinstance(event, NodeConvicted)}
-    assert names == {sim_farm.node(liar)}, "an honest node was convicted"
+    assert names == {sim_farm.node(liar)}, "an honest node was banned"
     assert {host for _, host, _ in sim_farm.notifications(SelfConvicted)} == {liar}, (
-        "the liar's owner was not told"
+        "the liar, and only the liar, must report that it is banned"
     )
     return min(at for at, _, _ in bans)
 
@@ -59,7 +59,7 @@ def liar(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     at = _caught(sim_farm, bad)
     sim_farm.check_results(job, job_manifest)
     started = [when for when, host, _ in sim_farm.world.started if host == bad]
-    assert max(started) <= at + 5.0, "the liar went on getting work"
+    assert max(started) <= at + 5.0, "the liar still got work after its ban"
     view = sim_farm.scheduler(0).views.job(job)
     assert view is not None
     assert view.distrusted == (sim_farm.node(bad),)
@@ -120,7 +120,7 @@ def inexact_honest(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     """The engine is not bit-exact. Audits accuse no node for that, and stay within their budget."""
     sim_farm, pictures = _inexact_farm(seed, nodes, log, check_every)
     share = _nobody_accused(sim_farm, _inexact_job(40 * nodes))
-    assert pictures.forgiven, "all audits found the very same bits"
+    assert pictures.forgiven, "no audit found a difference within the tolerance"
     return {"checked": share, "forgiven": pictures.forgiven}
 
 
@@ -154,13 +154,13 @@ def false_witness(seed: int, nodes: int, log: Log | None, check_every: int) -> F
         for _, _, event in sim_farm.notifications(AuditDiffers)
         if isinstance(event, AuditDiffers)
     }
-    assert accused, "the false witness never spoke"
+    assert accused, "the false witness accused no node"
     convicted = {
         event.node
         for _, _, event in sim_farm.notifications(NodeConvicted)
         if isinstance(event, NodeConvicted)
     }
-    assert convicted <= {sim_farm.node(bad)}, "an honest node was convicted"
+    assert convicted <= {sim_farm.node(bad)}, "an honest node was banned"
     return {"accused": len(accused)}
 
 
@@ -193,7 +193,7 @@ def outcast(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
 
     first = renders("first", 0)
     _caught(sim_farm, bad)
-    assert first is not None, "the liar did nothing to be caught with"
+    assert first is not None, "the liar got no work of the first job"
     assert not renders("second", 1), "the liar got work of another job"
     sim_farm.simulation.run(sim_farm.simulation.now + 6.0)
     for host in range(nodes):
@@ -202,14 +202,16 @@ def outcast(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
         sim_farm.boot(host)
     sim_farm.simulation.run(sim_farm.simulation.now + 0.01)  # too short for peers to send them the ban
     for host in range(nodes):
-        assert sim_farm.scheduler(host).bans.bans_in_force(sim_farm.node(bad)), "forgotten over a restart"
+        assert sim_farm.scheduler(host).bans.bans_in_force(sim_farm.node(bad)), (
+            "the ban did not survive a restart"
+        )
     sim_farm.simulation.run(sim_farm.simulation.now + 2.0)
-    assert not renders("third", 2), "a restart made the liar an honest node"
+    assert not renders("third", 2), "the liar got work after the restart"
     sim_farm.world.lies = lambda _host, _unit: False
     lift_ban = EditJobRegister(first, EditName.EXCLUDED, sim_farm.node(bad), Participation.INCLUDED.value)
     sim_farm.simulation.deliver(sim_farm.hosts[0], lift_ban)
     sim_farm.simulation.run(sim_farm.simulation.now + 2.0)
-    assert renders("fourth", 3), "it gets no work though it was let in again"
+    assert renders("fourth", 3), "the node gets no work although its ban was lifted"
     for host in range(nodes):
         assert not sim_farm.scheduler(host).bans.bans_in_force(sim_farm.node(bad))
     assert len({sim_farm.scheduler(host).bans.checksum() for host in range(nodes)}) == 1

@@ -29,7 +29,7 @@ def lost(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     sim_farm.simulation.run(7.0)
     sim_farm.run_until_done(job, LIMIT)
     sim_farm.simulation.run(sim_farm.simulation.now + 15.0)
-    assert sim_farm.notifications(PixelsLost), "nobody noticed that pixels were gone"
+    assert sim_farm.notifications(PixelsLost), "no node reported the lost results"
     # Some losses may be discovered only after the last frame was rendered, which reopens the job.
     sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)

@@ -107,11 +107,11 @@ def check_pixels(
     covered = IntervalSet()
     for result in results:
         assert world.pictures.is_true(job, job_manifest, result.unit, result.pixels), (
-            "pixels that no engine made"
+            "an incorrect result was accepted"
         )
         if any(node in disks and result.pixels in disks[node].blobs for node in result.holders):
             covered.add(*layout.covered_by(*layout.span(result.unit)))
-    assert covered.size == layout.total, f"{name} says done, but pixels are nowhere"
+    assert covered.size == layout.total, f"{name} sees the job as done, but some results are on no disk"
 
 
 @dataclass
@@ -405,7 +405,7 @@ def settle(sim_farm: Farm, job: JobId, seconds: float = 30.0) -> None:
     sim_farm.simulation.run(sim_farm.simulation.now + seconds)
     running = [host.place.index for host in sim_farm.hosts if host.running]
     keepers = [index for index in running if sim_farm.scheduler(index).views.is_keeper(job)]
-    assert keepers, "nobody keeps the ledger"
+    assert keepers, "no running node keeps the ledger"
     sums = {sim_farm.scheduler(index).views.ledger_checksum(job) for index in keepers}
     assert len(sums) == 1, f"ledgers differ after healing: {sums}"
     if len(running) > 1:

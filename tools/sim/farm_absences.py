@@ -37,7 +37,9 @@ def late_return(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
     sim_farm.simulation.run(sim_farm.simulation.now + 2 * KEPT_SECONDS)
     again = sim_farm.world.rendered - before
     assert not again, f"{again} buckets of a job that was over were rendered again"
-    assert not any(_knows(sim_farm, index, job) for index in range(nodes)), "somebody never forgets it"
+    assert not any(_knows(sim_farm, index, job) for index in range(nodes)), (
+        "a node still remembers the finished job"
+    )
     return {"away": sim_farm.simulation.now}
 
 
@@ -73,7 +75,7 @@ def _knows(sim_farm: Farm, index: int, job: JobId) -> bool:
 def _run_until(sim_farm: Farm, condition: Callable[[], bool], limit: float) -> None:
     deadline = sim_farm.simulation.now + limit
     while not condition():
-        assert sim_farm.simulation.now < deadline, "it never comes to that"
+        assert sim_farm.simulation.now < deadline, "the condition did not hold in time"
         sim_farm.simulation.run(sim_farm.simulation.now + 1.0)
 
 

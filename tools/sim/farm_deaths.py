@@ -148,7 +148,7 @@ def _kill_when(sim_farm: Farm, moment: Moment, pair: Pair, gap: float) -> None:
     """Run until `moment` triggers, and then kill the two nodes `gap` seconds apart."""
     simulation = sim_farm.simulation
     while not moment():
-        assert simulation.now < LIMIT, "the moment never came"
+        assert simulation.now < LIMIT, "the trigger for the kill never fired"
         simulation.run(simulation.now + _POLL_SECONDS)
     sim_farm.kill(pair[0])
     simulation.at(simulation.now + gap, lambda: sim_farm.kill(pair[1]))

@@ -45,7 +45,7 @@ def all_disks_full(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     sim_farm.simulation.run(10.0)
     before = sim_farm.world.rendered
     sim_farm.simulation.run(700.0)
-    assert sim_farm.world.rendered == before, "somebody renders what cannot be kept"
+    assert sim_farm.world.rendered == before, "a node rendered although its disk is full"
     for index in range(nodes):
         sim_farm.fill_disk(index, full=False)
     seconds = sim_farm.run_until_done(job, LIMIT)

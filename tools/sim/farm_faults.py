@@ -26,9 +26,9 @@ def thief_killed(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)
     reassigned_at = [at for at, _, event in sim_farm.notifications(WorkReassigned)]
-    assert reassigned_at, "nobody said that work was reassigned"
+    assert reassigned_at, "no node reported that work was reassigned"
     max_detection = sim_farm.detect[1]
-    assert min(reassigned_at) <= 6.0 + max_detection + 1.0, "the lost work waited"
+    assert min(reassigned_at) <= 6.0 + max_detection + 1.0, "the lost work was reassigned too late"
     settle(sim_farm, job)
     return {"reassigned": min(reassigned_at) - 6.0}
 
@@ -127,7 +127,9 @@ def site_away(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     sim_farm.check_results(job, job_manifest)
     redone = sim_farm.world.rendered / (640 * nodes) - 1
     assert redone <= 0.02, f"{redone:.0%} was rendered twice"
-    assert not sim_farm.notifications(WorkReassigned), "work was taken from nodes that went on with it"
+    assert not sim_farm.notifications(WorkReassigned), (
+        "work was reassigned from nodes that were still rendering it"
+    )
     settle(sim_farm, job)
     return {"redone": redone}
 

@@ -48,7 +48,7 @@ def needed_after_all(seed: int, nodes: int, log: Log | None, check_every: int) -
     for index in range(1, NEAR):
         sim_farm.kill(index)
     sim_farm.simulation.run(sim_farm.simulation.now + 2 * JOB_SECONDS)
-    assert any(index >= NEAR for _, index, _ in sim_farm.world.started), "the far site stays out"
+    assert any(index >= NEAR for _, index, _ in sim_farm.world.started), "the far site still renders nothing"
     assert not _left_out(sim_farm, job)
     seconds = sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)

@@ -79,7 +79,7 @@ def queue(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         sim_farm.simulation.run(sim_farm.simulation.now + 16.0)  # results get their second copy again
     times = ends(sim_farm, jobs)
     assert all(later > earlier + 2 * FRAME_SECONDS for earlier, later in pairwise(times)), (
-        f"they end at {times}"
+        f"the shots did not end in order: {times}"
     )
     return {"first_share": first, "rival_share": others, "first_end": times[0] / times[-1]}
 

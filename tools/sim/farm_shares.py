@@ -64,13 +64,13 @@ def capped(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     small_manifest = manifest("small", frames=10 * nodes)
     small = sim_farm.submit(1, small_manifest)
     got = measured_shares(sim_farm, [urgent, small], 5.0, 15.0)
-    assert abs(got[0] - 75.0) <= 2.0 + 50.0 / nodes, f"it holds {got[0]} %"
+    assert abs(got[0] - 75.0) <= 2.0 + 50.0 / nodes, f"the urgent job has {got[0]} % of the farm"
     sim_farm.run_until_done(small, LIMIT)
     before = sim_farm.world.spent[urgent]
     start = sim_farm.simulation.now
     sim_farm.simulation.run(start + 10.0)
     alone = (sim_farm.world.spent[urgent] - before) / (10.0 * nodes)
-    assert alone >= 0.95, f"alone it uses {alone:.0%} of the nodes"
+    assert alone >= 0.95, f"alone, the urgent job uses only {alone:.0%} of the nodes"
     return {"capped": got[0], "alone": alone}
 
 

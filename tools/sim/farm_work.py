@@ -38,7 +38,7 @@ def few(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     sim_farm.check_results(job, job_manifest)
     view = sim_farm.scheduler(0).views.job(job)
     assert view is not None
-    assert len(view.shares) == nodes, "somebody was idle all the time"
+    assert len(view.shares) == nodes, "a node rendered nothing"
     return {"efficiency": 16 * 0.05 / (sim_farm.finished[0, job] - 1.0)}
 
 
@@ -100,7 +100,7 @@ def tagged(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         assert view is not None
         workers = {share.node for share in view.shares if share.buckets}
         assert workers <= {sim_farm.node(index) for index in allowed}, (
-            f"{job_manifest.name} ran where it must not"
+            f"{job_manifest.name} ran on a node that its policy excludes"
         )
     return {}
 
@@ -116,7 +116,7 @@ def cancelled(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     sim_farm.simulation.run(5.0)
     before = sim_farm.world.rendered
     sim_farm.simulation.run(15.0)
-    assert sim_farm.world.rendered == before, "somebody went on rendering"
+    assert sim_farm.world.rendered == before, "a node continued to render"
     return {"rendered": before}
 
 
@@ -131,7 +131,7 @@ def paused(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     sim_farm.simulation.run(6.0)
     before = sim_farm.world.rendered
     sim_farm.simulation.run(16.0)
-    assert sim_farm.world.rendered == before, "somebody went on rendering"
+    assert sim_farm.world.rendered == before, "a node continued to render"
     sim_farm.simulation.deliver(sim_farm.hosts[nodes - 1], EditJobRegister(job, EditName.PAUSED, number=0))
     seconds = sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)

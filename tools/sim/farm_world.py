@@ -182,7 +182,7 @@ class FarmWorld:
             case Unpin():
                 disk.unpin(effect)
             case _:
-                raise TypeError(f"{effect} is not of this world")
+                raise TypeError(f"the farm's world cannot perform {effect}")
 
     # --- disks --------------------------------------------------------------------------------------
 
@@ -271,7 +271,9 @@ class FarmWorld:
     def _render(self, simulation: Simulation, host: Host, effect: Render) -> None:
         """Assert that the host has the unit's scene files, and queue the unit on its engine."""
         blobs = self.disk(host).blobs
-        assert effect.manifest.scene_root in blobs, f"{host.place.index} was to render without the scene"
+        assert effect.manifest.scene_root in blobs, (
+            f"node {host.place.index} was asked to render without the scene"
+        )
         if parts := self.parts(host, effect.manifest.scene_root):
             assert not parts.read_by(effect.unit.frame) & ~(parts.here & effect.parts), (
                 "a frame lacks its files"
@@ -279,7 +281,9 @@ class FarmWorld:
         needs_pieces = (
             self._is_post_processing(effect.manifest, effect.unit.start) or effect.manifest.inputs is not None
         )
-        assert bool(effect.pieces) == needs_pieces, "a last step without pieces, or pieces for something else"
+        assert bool(effect.pieces) == needs_pieces, (
+            "a unit lacks the pieces that it needs, or has pieces that it does not need"
+        )
         engine = self._engine(host)
         engine[effect.attempt] = rendering = Rendering(effect, effect.unit.stop, simulation.now)
         if len(engine) == 1:

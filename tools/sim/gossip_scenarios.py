@@ -62,7 +62,7 @@ def join(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     mesh.start_cold()
     mesh.simulation.run(1.0)
     seconds = 1.0 + until_agreed(mesh, 30.0)
-    assert not watch.downs, "somebody was lost while joining"
+    assert not watch.downs, "a member was reported as down while the nodes joined"
     return {"converged": seconds}
 
 
@@ -72,7 +72,7 @@ def late(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     for index in range(nodes - 1):
         mesh.simulation.boot(index)
     mesh.simulation.run(30.0)
-    assert mesh.agreed(), "the mesh had not come together"
+    assert mesh.agreed(), "the views had not converged"
     mesh.simulation.boot(nodes - 1)
     return {"known": until_agreed(mesh, 3.0, 0.05)}
 
@@ -93,7 +93,7 @@ def loss(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     network.loss, network.duplication, network.reordering = 0.25, 0.05, 0.1
     mesh.simulation.run(70.0)
     assert not watch.deaths(), "a living node was declared dead"
-    assert not watch.quarantines, "a sound node came into quarantine"
+    assert not watch.quarantines, "a healthy node was quarantined"
     return {}
 
 
@@ -111,8 +111,8 @@ def wan(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     mesh.simulation.network.loss = 0.05
     mesh.simulation.run(70.0)
     assert not watch.deaths(), "a living node was declared dead"
-    assert not watch.quarantines, "a sound node came into quarantine"
-    assert watch.suspicions < nodes, "distance is taken for silence"
+    assert not watch.quarantines, "a healthy node was quarantined"
+    assert watch.suspicions < nodes, "the latency caused too many suspicions"
     mesh.simulation.kill(nodes - 1)
     seconds = until_agreed(mesh, 60.0)
     assert set(watch.deaths()) == {mesh.node(nodes - 1)}, "a living node was declared dead"
@@ -126,7 +126,9 @@ def partition(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     mesh.simulation.network.partition([range(half), range(half, nodes)])
     mesh.simulation.run(70.0 if mesh.one_site else 110.0)
     for index in range(nodes):
-        assert mesh.machine(index).live == (half if index < half else nodes - half), "the cut went unnoticed"
+        assert mesh.machine(index).live == (half if index < half else nodes - half), (
+            "a node does not see exactly its side of the partition as alive"
+        )
     mesh.simulation.network.heal()
     return {"healed": until_agreed(mesh, 60.0)}
 
@@ -148,12 +150,12 @@ def reborn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     mesh.simulation.boot(1)
     seconds = until_agreed(mesh, 5.0, 0.05)
     mesh.simulation.run(mesh.simulation.now + 30.0)
-    assert mesh.agreed(), "the new life was taken for the old one"
-    assert not watch.deaths(), "the new life was declared dead"
+    assert mesh.agreed(), "the views differ after the restart"
+    assert not watch.deaths(), "a node was declared dead after the restart"
     for machine in mesh.running():
         view = machine.view(mesh.node(1))
-        assert view is not None, "the reborn node is not known"
-        assert view.boot == mesh.hosts[1].process_run, "the old life is still believed in"
+        assert view is not None, "the restarted node is not known"
+        assert view.boot == mesh.hosts[1].process_run, "a node still has the restarted member's old boot"
     return {"known": seconds}
 
 
@@ -162,7 +164,7 @@ def leave(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     mesh, watch = _warm(seed, nodes, log, check_every)
     mesh.simulation.deliver(mesh.hosts[2], Leave())
     mesh.simulation.run(mesh.simulation.now + 3.0)
-    assert mesh.states(2) == [NodeState.LEFT] * (nodes - 1), "the goodbye was not heard"
+    assert mesh.states(2) == [NodeState.LEFT] * (nodes - 1), "not every node saw the member leave"
     mesh.simulation.kill(2)
     mesh.simulation.run(mesh.simulation.now + 30.0)
     assert not watch.deaths(), "a node that had left was declared dead"
@@ -180,7 +182,7 @@ def pause(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         mesh.simulation.at(start, lambda: mesh.simulation.pause(0))
         mesh.simulation.at(start + 2.0, lambda: mesh.simulation.resume(0))
     mesh.simulation.run(80.0)
-    assert not watch.deaths(), "a pause was taken for a death"
+    assert not watch.deaths(), "a node was declared dead because of a pause"
     assert mesh.agreed(), "views differ after the pauses"
     return {}
 
@@ -191,7 +193,7 @@ def jump(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     mesh.simulation.jump(0, 3600.0)
     mesh.simulation.deliver(mesh.hosts[0], Woke())
     mesh.simulation.run(40.0)
-    assert not watch.deaths(), "a clock jump was taken for a death"
+    assert not watch.deaths(), "a node was declared dead because of a clock jump"
     assert mesh.agreed(), "views differ after the jump"
     return {}
 
@@ -215,11 +217,11 @@ def moving(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         for machine in mesh.running()
         for host in mesh.hosts
     ):
-        assert simulation.now < moved + 30.0, "somebody is still looked for at its old address"
+        assert simulation.now < moved + 30.0, "a member is still known by its old address"
         simulation.run(simulation.now + 0.1)
     seconds = simulation.now - moved
     simulation.run(moved + 60.0)
-    assert not watch.deaths(), "who moved was declared dead"
+    assert not watch.deaths(), "a node was declared dead after the addresses changed"
     return {"known": seconds}
 
 
@@ -246,13 +248,13 @@ def grey(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         mesh.simulation.at(start + 20, network.ingress_loss.clear)
     mesh.simulation.run(70.0)
     witnesses = {by for _, by, node in watch.quarantines if node == faulty}
-    assert {node for _, _, node in watch.quarantines} <= {faulty}, "a sound node came into quarantine"
-    assert len(witnesses | {0}) == nodes, "not everybody noticed"
+    assert {node for _, _, node in watch.quarantines} <= {faulty}, "a healthy node was quarantined"
+    assert len(witnesses | {0}) == nodes, "not every node quarantined the faulty one"
     quarantined = max(at for at, _, _ in watch.quarantines)
     mesh.simulation.run(170.0)
-    assert set(watch.deaths()) <= {faulty}, "a sound node was declared dead"
+    assert set(watch.deaths()) <= {faulty}, "a healthy node was declared dead"
     after = [at for at, _, node, _ in watch.downs if node == faulty and at > quarantined]
-    assert not after, "it kept flapping"
+    assert not after, "the faulty node kept flapping in quarantine"
     return {"quarantined": quarantined - 10.0}
 
 

@@ -97,7 +97,7 @@ def forger(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         mesh.run_until(partial(_done, mesh, job), LIMIT, "a job is not done")
         mesh.check_results(job, job_manifest)
     mesh.simulation.run(mesh.simulation.now + 5.0)
-    assert set(named) <= {mesh.hosts[-1].place.node}, "somebody is blamed for passing on what he heard"
+    assert set(named) <= {mesh.hosts[-1].place.node}, "an honest node was blamed for a forged entry"
     return {"seconds": mesh.simulation.now, "refused": len(named)}
 
 
@@ -146,7 +146,7 @@ def _override_as_admin(mesh: WholeMesh, job: JobId) -> None:
         mesh.simulation.run(mesh.simulation.now + 15.0)
         if agreed():
             break
-    assert agreed(), "somebody else has the last word"
+    assert agreed(), "the admin's edits did not win on every node"
     mesh.simulation.deliver(mesh.hosts[0], RetryJob(job))
 
 

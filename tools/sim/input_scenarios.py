@@ -101,7 +101,7 @@ def inputs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     chain.run(0.5)
     chain.finish()
     assert sorted(pictures.units("segments", before)) == [1, 2, 5], (
-        "other segments than the affected were made"
+        "the segments that were made again are not exactly the affected ones"
     )
     assert pictures.units("movie", before) == [1]
     before = len(pictures.made)

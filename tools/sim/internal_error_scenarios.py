@@ -39,7 +39,7 @@ def mistakes(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
         mesh.simulation.run(seconds + 40.0)
     for index in mesh.running():
         mesh.core(index).scheduler.check_quiet()
-        assert len(mesh.core(index).membership.alive()) == nodes, "somebody is forgotten"
+        assert len(mesh.core(index).membership.alive()) == nodes, "a node does not see all members as alive"
     return {"seconds": seconds, "mistakes": sum(injector.raised.values())}
 
 

@@ -25,19 +25,19 @@ def cancelled_in_rain(seed: int, nodes: int, log: Log | None, check_every: int) 
     job_manifest = manifest(frames=400 * nodes, buckets=16)
     job = sim_farm.submit(0, job_manifest)
     sim_farm.simulation.run(6.0)
-    assert len(sim_farm.world.rendering) >= 0.9 * nodes, "not everybody was at work"
+    assert len(sim_farm.world.rendering) >= 0.9 * nodes, "fewer than 90 % of the nodes were rendering"
     at = sim_farm.simulation.now
     sim_farm.simulation.deliver(
         sim_farm.hosts[rng.randrange(nodes)], EditJobRegister(job, EditName.CANCELLED, number=1)
     )
     while sim_farm.world.rendering:
         busy = len(sim_farm.world.rendering)
-        assert sim_farm.simulation.now - at <= FREE_SECONDS, f"{busy} of {nodes} nodes go on rendering"
+        assert sim_farm.simulation.now - at <= FREE_SECONDS, f"{busy} of {nodes} nodes are still rendering"
         sim_farm.simulation.run(sim_farm.simulation.now + 0.02)
     seconds = sim_farm.simulation.now - at
     before = sim_farm.world.rendered
     sim_farm.simulation.run(sim_farm.simulation.now + 10.0)
-    assert sim_farm.world.rendered == before, "somebody began again"
+    assert sim_farm.world.rendered == before, "a node resumed rendering the cancelled job"
     return {"free": seconds}
 
 

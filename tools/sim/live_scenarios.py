@@ -50,7 +50,7 @@ def navigation(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         model.sample_seconds = 0.8
     viewer = LiveViewer(farm)
     viewer.move(0.5)
-    viewer.wait(lambda status: status.samples >= 4, 10.0, "it does not refine")
+    viewer.wait(lambda status: status.samples >= 4, 10.0, "the picture is not refined")
     before = len(viewer.shown)
     delay = _navigate(viewer, 30)
     assert delay < 0.05, f"the last move took {delay:.3f} s"
@@ -88,7 +88,7 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     viewer.edit("key", 3.0)
     viewer.edit("fill", 4.0)
     viewer.move(1.0, samples=128, denoise=True)
-    viewer.wait(lambda status: status.samples > 16, 20.0, "it does not refine")
+    viewer.wait(lambda status: status.samples > 16, 20.0, "the picture is not refined")
     simulation.network.false_failure_rate = 0.02
     farm.run(rng.uniform(0.0, 0.5))
     simulation.kill(1)
@@ -123,11 +123,11 @@ def distant_site(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     assert any(len(band.label.samples.runs) > 1 or band.label.samples.count > 2 for _, band in bands)
 
     viewer.move(2.0)
-    viewer.wait(lambda status: status.samples, 10.0, "it does not refine")
+    viewer.wait(lambda status: status.samples, 10.0, "the picture is not refined")
     delay = _navigate(viewer, 20)
     assert delay < 0.25, f"the last move took {delay:.3f} s"
 
-    viewer.wait(lambda status: status.samples, 10.0, "it does not refine")
+    viewer.wait(lambda status: status.samples, 10.0, "the picture is not refined")
     farm.mesh.simulation.kill(relay)
     viewer.converge(60.0)
     return {"delay": delay}

@@ -225,7 +225,9 @@ def _denoised(sums: Sums) -> Sums:
 def check_picture(picture: LivePicture, x: float, edited: float) -> None:
     """Assert that a picture shows this view and these deltas, and that each of its samples counts exactly once."""
     sums = picture.sums
-    assert np.allclose(sums.mean(("R", "G")), (x, edited), rtol=4e-3), "it shows another view or other values"
+    assert np.allclose(sums.mean(("R", "G")), (x, edited), rtol=4e-3), (
+        "the picture shows another view or other edits"
+    )
     counts = np.zeros(sums.values[2].size)
     for start, stop in sums.samples.runs:
         counts[start:stop] = -1 if picture.role is PictureRole.DENOISED else 1

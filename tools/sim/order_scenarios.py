@@ -195,7 +195,7 @@ def drain_and_stop(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     )
     assert len(farm.ended) == 2, "a machine restarted twice"
     reasons = {notice.reason for _, _, notice in farm.mesh.downs if isinstance(notice, gossip.MemberDown)}
-    assert gossip.DownReason.DEAD not in reasons, "a stopped machine was taken for dead"
+    assert gossip.DownReason.DEAD not in reasons, "a stopped machine was declared dead"
     return {"seconds": farm.now}
 
 

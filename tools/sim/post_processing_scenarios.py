@@ -27,12 +27,12 @@ def still(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     sim_farm.check_results(job, job_manifest)
     (finished,) = _post_processing_starts(sim_farm, job_manifest)
     assert finished >= _pieces_known(sim_farm, job, job_manifest), (
-        "the last step began before all pieces had results"
+        "post-processing began before all pieces had results"
     )
     assert sim_farm.world.rendered == job_manifest.picture.positions, "something was rendered twice"
     view = sim_farm.scheduler(0).views.job(job)
     assert view is not None
-    assert len(view.shares) == nodes, "somebody was idle all the time"
+    assert len(view.shares) == nodes, "a node rendered nothing"
     settle(sim_farm, job)
     ideal = BUCKETS * 0.05 + sim_farm.world.post_processing_seconds
     return {"efficiency": ideal / (sim_farm.finished[0, job] - 1.0)}
@@ -50,7 +50,7 @@ def whole(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
         "something was rendered twice"
     )
     split_frames = len(_post_processing_starts(sim_farm, job_manifest))
-    assert split_frames <= nodes, f"{split_frames} frames were cut though there were enough of them"
+    assert split_frames <= nodes, f"{split_frames} frames were split although there were enough for all nodes"
     settle(sim_farm, job)
     return {
         "efficiency": 8 * (BUCKETS * 0.05 + sim_farm.world.post_processing_seconds) / seconds,
@@ -69,7 +69,9 @@ def finisher_killed(seed: int, nodes: int, log: Log | None, check_every: int) ->
     sim_farm.kill(finisher)
     seconds = sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)
-    assert seconds <= sim_farm.world.post_processing_seconds + 1.5, "the frame waited"
+    assert seconds <= sim_farm.world.post_processing_seconds + 1.5, (
+        "post-processing was not repeated promptly"
+    )
     assert sim_farm.world.rendered == job_manifest.picture.positions, "pieces were rendered again"
     settle(sim_farm, job)
     return {"seconds": seconds}

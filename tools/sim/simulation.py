@@ -147,7 +147,7 @@ class Simulation:
 
     def add(self, place: Place) -> Host:
         """Add a host without booting it. Places must be added in the order of their indices."""
-        assert place.index == len(self.hosts), "places come in order"
+        assert place.index == len(self.hosts), "places must be added in the order of their indices"
         host = Host(place)
         self.hosts.append(host)
         self._by_address[place.address] = place.index
@@ -158,7 +158,7 @@ class Simulation:
     def boot(self, index: int) -> None:
         """Start the host's process, with the same NodeId and a new boot number each time."""
         host = self.hosts[index]
-        assert not host.running, "it runs already"
+        assert not host.running, "the host is already running"
         host.process_run += 1
         birth = self._factory(
             host.place, Boot(host.process_run), self.rng(f"node {index} life {host.process_run}")

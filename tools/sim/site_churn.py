@@ -63,7 +63,7 @@ def churn(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
                 if not _agrees(mesh, group):
                     took[storm] = simulation.now - last
     _, usually, worst = sorted(took)
-    assert worst <= 5.0, f"a storm took {worst:.1f} s to settle"
+    assert worst <= 5.0, f"the relays took {worst:.1f} s to settle after a burst of faults"
     return {"usually": usually, "settled": worst}
 
 

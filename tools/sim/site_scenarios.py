@@ -132,12 +132,14 @@ def elections(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
         witness = next(host for host in mesh.hosts if host.place.site == site and host.running)
         after = mesh.machine(witness.place.index).relays(site_group(site))
         stayed = set(before.active) - {victim.place.node}
-        assert set(after.active) == stayed | set(before.reserve), "others than the reserve took over"
+        assert set(after.active) == stayed | set(before.reserve), (
+            "the active relays are not the survivor and the reserve"
+        )
         simulation.run(simulation.now + rng.uniform(5, 20))
         simulation.boot(victim.place.index)
         simulation.run(simulation.now + 20.0)
         held = mesh.machine(witness.place.index).relays(site_group(site))
-        assert set(held.active) == set(after.active), "an office changed hands without need"
+        assert set(held.active) == set(after.active), "the active relays changed without need"
     worst = max(took)
     assert worst <= 5.0, f"an election took {worst:.1f} s"
     return {"settled": worst, "usually": sorted(took)[len(took) // 2]}
@@ -178,7 +180,7 @@ def _cut_off(
     mesh.simulation.run(35.0)
     cut, others = SITES[1], {SITES[0], SITES[2]}
     expected = {(index, site) for index in range(nodes) for site in (others if index in inside else {cut})}
-    assert lost_sites.lost == expected, "not everybody knows what is out of reach"
+    assert lost_sites.lost == expected, "the nodes do not report exactly the unreachable sites as lost"
     mesh.simulation.kill(inside[-1])
     mesh.simulation.run(10.0 + seconds)
     return mesh, watch, lost_sites
@@ -189,11 +191,15 @@ def _heal_and_check(mesh: GossipMesh, watch: Watch, lost_sites: _LostSites) -> F
     mesh.simulation.network.heal()
     healed = mesh.simulation.now
     while any(mesh.hosts[index].running for index, _ in lost_sites.lost) or not mesh.agreed():
-        assert mesh.simulation.now < healed + 90.0, "they do not find each other again"
+        assert mesh.simulation.now < healed + 90.0, "the sites do not reconnect"
         mesh.simulation.run(mesh.simulation.now + 0.25)
     crashed = {host.place.node for host in mesh.hosts if not host.running}
-    assert set(watch.deaths()) == crashed, "who was out of reach was taken for dead"
-    assert len({(by, node) for _, by, node, _ in watch.downs}) == len(mesh.hosts) - 1, "not all know who died"
+    assert set(watch.deaths()) == crashed, (
+        "the nodes that were declared dead are not exactly those that crashed"
+    )
+    assert len({(by, node) for _, by, node, _ in watch.downs}) == len(mesh.hosts) - 1, (
+        "not every node learned of the death"
+    )
     return {"healed": mesh.simulation.now - healed}
 
 
@@ -212,7 +218,9 @@ def cut_for_good(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     """A site stays cut off. After a long timeout, each node forgets the members on the other side, exactly once."""
     config = GossipConfig(reap_site=300.0)
     mesh, watch, _ = _cut_off(seed, nodes, log, check_every, seconds=250.0, config=config)
-    assert all(machine.live >= nodes - 1 for machine in mesh.running()), "forgotten too early"
+    assert all(machine.live >= nodes - 1 for machine in mesh.running()), (
+        "the members of the unreachable site were forgotten too early"
+    )
     mesh.simulation.run(700.0)
     for host in mesh.hosts:
         if host.running:
@@ -222,9 +230,9 @@ def cut_for_good(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
                 for other in mesh.hosts
                 if (other.place.index % 3 == 1) == (host.place.index % 3 == 1)
             }
-            assert known <= here, "who is gone for good is remembered"
+            assert known <= here, "a member of a site that never returned is still remembered"
     forgotten = [(by, node) for _, by, node, reason in watch.downs if reason is DownReason.LOST]
-    assert len(forgotten) == len(set(forgotten)), "who was forgotten came back to life"
+    assert len(forgotten) == len(set(forgotten)), "a forgotten member reappeared"
     return {}
 
 
@@ -247,10 +255,10 @@ def home_alone(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
     mesh.simulation.kill(last)
     mesh.simulation.run(40.0)
     assert lost_sites.lost == {(index, "behind-192.0.2.7") for index in range(last)}
-    assert not watch.downs, "nobody knows that it is dead"
+    assert not watch.downs, "a member of an unreachable site was reported as down"
     mesh.simulation.run(400.0)
-    assert all(machine.live == last for machine in mesh.running()), "it is remembered for ever"
-    assert len(watch.downs) == last, "it was forgotten more than once"
+    assert all(machine.live == last for machine in mesh.running()), "the lost node is never forgotten"
+    assert len(watch.downs) == last, "the lost node was not forgotten exactly once by each peer"
     return {}
 
 
@@ -267,11 +275,11 @@ def wardens_off(seed: int, nodes: int, log: Log | None, check_every: int) -> Fig
         mesh.simulation.kill(sites.index(site))
     mesh.simulation.run(70.0)
     expected = {(index, site) for index in range(nodes) if sites[index] not in off for site in off}
-    assert lost_sites.lost == expected, "others are out of reach than those that are off"
+    assert lost_sites.lost == expected, "the lost sites are not exactly those that were switched off"
     for site in off:
         mesh.simulation.boot(sites.index(site))
     mesh.simulation.run(160.0)
-    assert not lost_sites.lost, "they do not find each other again"
+    assert not lost_sites.lost, "the sites do not reconnect"
     return {}
 
 
@@ -289,7 +297,7 @@ def relieved_while_cut(seed: int, nodes: int, log: Log | None, check_every: int)
     simulation.kill(simulation.host_of(mesh.machine(1).relays("office").active[0]).place.index)
     while simulation.now < 70.0:
         simulation.run(simulation.now + 0.1)
-        assert len(lost_sites.lost) == nodes, "a site is back that nobody has heard of"
+        assert len(lost_sites.lost) == nodes, "a site counts as reachable again while it is still cut off"
     return {}
 
 

@@ -34,7 +34,7 @@ def lid(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     sim_farm.heal()
     settle(sim_farm, job)
     sim_farm.check_results(job, job_manifest)
-    assert not sim_farm.notifications(UnitFailed), "sleep was taken for a failure"
+    assert not sim_farm.notifications(UnitFailed), "a unit failed because its node slept"
     for host in sim_farm.hosts:
         sim_farm.scheduler(host.place.index).check_quiet()
     return {"redone": sim_farm.world.rendered / (192 * nodes) - 1}
@@ -62,7 +62,7 @@ def leaping_clocks(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     sim_farm.simulation.run(sim_farm.simulation.now + 5.0)
     settle(sim_farm, job)
     sim_farm.check_results(job, job_manifest)
-    assert not sim_farm.notifications(UnitFailed), "a leap was taken for a failure"
+    assert not sim_farm.notifications(UnitFailed), "a unit failed because a clock jumped"
     return {"seconds": seconds, "redone": sim_farm.world.rendered / (128 * nodes) - 1}
 
 

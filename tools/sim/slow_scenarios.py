@@ -83,7 +83,7 @@ def stalled(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures
     seconds = sim_farm.run_until_done(job, 60.0)
     sim_farm.simulation.run(sim_farm.simulation.now + 1.0)
     sim_farm.check_results(job, job_manifest)
-    assert sim_farm.notifications(SpeculativeStart), "nobody else started it"
+    assert sim_farm.notifications(SpeculativeStart), "no node started the stalled unit speculatively"
     _few_started_twice(sim_farm, 8 * nodes * buckets)
     settle(sim_farm, job)
     return {"seconds": seconds}
@@ -105,7 +105,7 @@ def long_opening(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     sim_farm.run_until_done(job, LIMIT)
     sim_farm.check_results(job, job_manifest)
     failed = [event for _, _, event in sim_farm.notifications(UnitFailed) if isinstance(event, UnitFailed)]
-    assert failed, "a renderer hung, and nobody noticed"
+    assert failed, "the hung renderer was not reported"
     assert {(event.node, event.reason) for event in failed} == {
         (sim_farm.node(hung), f"no progress for {PATIENCE:.0f} s")
     }

@@ -36,7 +36,7 @@ def calm(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
     job = mesh.submit(0, job_manifest)
     mesh.run_until(lambda: bool(mesh.done_on(job)), LIMIT, "the job is not done")
     mesh.check_results(job, job_manifest)
-    assert not mesh.downs, "somebody was declared dead"
+    assert not mesh.downs, "a node was reported as down"
     return {"seconds": mesh.simulation.now - began}
 
 
@@ -99,7 +99,7 @@ def newcomer(seed: int, nodes: int, log: Log | None, check_every: int) -> Figure
     start_all(mesh, last)
     mesh.submit(0, manifest(frames=8 * nodes, buckets=8))
     mesh.simulation.run(mesh.simulation.now + 10.0)
-    assert len(began) == last, "somebody does not render"
+    assert len(began) == last, "a node does not render"
     at = mesh.simulation.now
     mesh.simulation.boot(last)
     mesh.run_until(lambda: last in began, 3.0, "the newcomer does not render")
@@ -133,21 +133,23 @@ def quarantine(seed: int, nodes: int, log: Log | None, check_every: int) -> Figu
         at = simulation.now + start
         simulation.at(at, lambda: simulation.network.ingress_loss.update({faulty: 1.0}))
         simulation.at(at + 20.0, simulation.network.ingress_loss.clear)
-    mesh.run_until(lambda: all(seen_as_quarantined()), 80.0, "it does not come into quarantine")
+    mesh.run_until(lambda: all(seen_as_quarantined()), 80.0, "the faulty node is not quarantined")
     simulation.network.ingress_loss.clear()
     # While it considers other sites unreachable it works on its own, as any node would. Wait that out.
     members = mesh.core(faulty).membership.members
     mesh.run_until(
-        lambda: not any(member.out_of_reach for member in members()), 20.0, "it does not find the others"
+        lambda: not any(member.out_of_reach for member in members()),
+        20.0,
+        "the faulty node still considers members unreachable",
     )
     during = manifest(frames=2 * nodes, buckets=8)
     first = mesh.submit(0, during)
     mesh.run_until(lambda: bool(mesh.done_on(first)), LIMIT, "the job is not done")
-    assert renders_by_faulty(first) == 0, "it was given work in quarantine"
-    mesh.run_until(lambda: not any(seen_as_quarantined()), 120.0, "it is never released")
+    assert renders_by_faulty(first) == 0, "the node was given work in quarantine"
+    mesh.run_until(lambda: not any(seen_as_quarantined()), 120.0, "the faulty node is never released")
     second = mesh.submit(0, manifest(frames=3 * nodes, buckets=8))
     mesh.run_until(lambda: bool(mesh.done_on(second)), LIMIT, "the job is not done")
-    assert renders_by_faulty(second) > 0, "it was given no work after its release"
+    assert renders_by_faulty(second) > 0, "the node was given no work after its release"
     return {"released": simulation.now}
 
 

@@ -54,7 +54,7 @@ def submitter_dies(seed: int, nodes: int, log: Log | None, check_every: int) -> 
 
     job, began = mesh.submit(0, job_manifest), simulation.now
     while JobDurable not in notified or not crossed():
-        assert simulation.now < began + 30.0, "the scene does not travel"
+        assert simulation.now < began + 30.0, "the scene's transfer to the other sites does not start"
         simulation.run(simulation.now + 0.01)
     share = crossed()
     assert share < 0.9, f"{share:.0%} of the scene has crossed already: make it larger"
@@ -86,13 +86,13 @@ def cut_off(
     inside = range(1, nodes, 3)
     simulation.network.partition([[], inside])
     simulation.run(simulation.now + seconds)
-    assert _sites_at_work(mesh, simulation.now - seconds / 4) == set(SITES), "a site has stopped"
+    assert _sites_at_work(mesh, simulation.now - seconds / 4) == set(SITES), "a site has stopped rendering"
     assert not mesh.done_on(job), "the job is over already: make it longer"
     if returns:
         simulation.network.heal()
     mesh.run_until(lambda: 0 in mesh.done_on(job), 3 * seconds, "the job is not done")
     mesh.check_results(job, job_manifest)
-    assert not mesh.downs, "who was out of reach was taken for dead"
+    assert not mesh.downs, "a node was reported as down while its site was unreachable"
     return {"redone": mesh.world.rendered / (30 * nodes) - 1}
 
 
@@ -110,7 +110,9 @@ def behind_routers(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     start_all(mesh, nodes)
     rome, far_end = mesh.hosts[2], mesh.hosts[4]
     mesh.run_until(
-        lambda: simulation.find_route(rome, far_end) is not None, 60.0, "who is walled in is not reached"
+        lambda: simulation.find_route(rome, far_end) is not None,
+        60.0,
+        "no route reaches the node that cannot dial out",
     )
 
     def at_work(since: float) -> set[int]:
@@ -124,9 +126,9 @@ def behind_routers(seed: int, nodes: int, log: Log | None, check_every: int) -> 
     killed = simulation.now
     mesh.run_until(lambda: 2 in mesh.done_on(job), LIMIT, "the job is not done")
     mesh.check_results(job, job_manifest)
-    assert at_work(killed + 30.0) == set(mesh.running()), "a node has stopped"
+    assert at_work(killed + 30.0) == set(mesh.running()), "a node has stopped rendering"
     dead = {news.node for _, _, news in mesh.downs if isinstance(news, MemberDown)}
-    assert dead == {cast[relay].node}, "the dead are not those who died"
+    assert dead == {cast[relay].node}, "the nodes that were declared dead are not exactly the killed relay"
     return {"seconds": simulation.now - killed}
 
 

@@ -34,11 +34,11 @@ _KEEPER = (sys.executable, "-m", "tools.sites", "keep")
 
 
 class SitesAreUp(MeshError):
-    """Sites are up already; `python -m tools.sites down` ends them."""
+    """Sites are already running. Stop them with `python -m tools.sites down`."""
 
 
 class NoSites(MeshError):
-    """No sites are up; `python -m tools.sites up paris:2 home:1` makes some."""
+    """No sites are running. Create some with `python -m tools.sites up paris:2 home:1`."""
 
 
 class NotThere(MeshError):
@@ -128,26 +128,26 @@ def _parser() -> argparse.ArgumentParser:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     commands = parser.add_subparsers(dest="command", required=True, metavar="{up,run,cut,heal,down}")
-    starting = commands.add_parser("up", help="Make sites, with nodes that have joined one mesh.")
+    starting = commands.add_parser("up", help="Create the sites, and start a mesh of nodes on them.")
     for making in (starting, commands.add_parser("keep")):  # `up` runs `keep` with the same arguments
         making.add_argument("sites", nargs="+", type=read_site, metavar="PATH:NODES[:forwarded|:open]")
         making.add_argument(
-            "--uplink", default="", metavar="RATE", help="Of each site's line, such as 50mbit."
+            "--uplink", default="", metavar="RATE", help="The rate of each site's uplink, such as 50mbit."
         )
         making.add_argument(
             "--rtt",
             type=read_seconds,
             default=0.0,
             metavar="TIME",
-            help="There and back between sites: 40ms.",
+            help="The round-trip time between sites, such as 40ms.",
         )
-        making.add_argument("--no-nodes", action="store_true", help="Only the networks.")
-    running = commands.add_parser("run", help="Run a command on a machine; a shell, where none is given.")
+        making.add_argument("--no-nodes", action="store_true", help="Create only the networks.")
+    running = commands.add_parser("run", help="Run a command on a machine, or a shell if you give none.")
     running.add_argument("machine", metavar="SITE/N")
     running.add_argument("line", nargs=argparse.REMAINDER, metavar="COMMAND")
-    for name, does in ((CUT, "Make a site's line dead."), (HEAL, "Bring it back.")):
+    for name, does in ((CUT, "Disconnect a site."), (HEAL, "Reconnect a site.")):
         commands.add_parser(name, help=does).add_argument("site", metavar="SITE")
-    commands.add_parser("down", help="End all of it.")
+    commands.add_parser("down", help="Stop all nodes, and remove the sites.")
     return parser
 
 

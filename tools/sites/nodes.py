@@ -15,7 +15,7 @@ from tools.sites.network import Inbound, Outbound, Sites
 
 
 class NobodyCanEnter(MeshError):
-    """Nobody can join from another site, for none of them lets anybody in. Write one as {site}:forwarded or {site}:open."""
+    """No site accepts connections from outside, so the others cannot join. Write one as {site}:forwarded or {site}:open."""
 
     exit_code = ExitCode.USAGE
 

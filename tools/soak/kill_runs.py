@@ -224,7 +224,9 @@ def _stop(number: int, _frame: FrameType | None) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m tools.kill_runs", description=__doc__)
     parser.add_argument("--runs", type=int, default=30)
-    parser.add_argument("--kind", type=Kind, choices=list(Kind), action="append", help="Only these.")
+    parser.add_argument(
+        "--kind", type=Kind, choices=list(Kind), action="append", help="Inject only these faults."
+    )
     parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--json", action="store_true", help="Print one JSON object instead of a table.")
     arguments = parser.parse_args()
