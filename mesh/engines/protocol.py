@@ -1,12 +1,13 @@
-"""The session protocol: what a node and a renderer process say to each other over a pair of pipes.
+"""The session protocol, which a node and a renderer process speak over a pair of pipes.
 
-Each message is framed as a 4-byte big-endian length, one byte naming its type, and the record's encoding.
-A child is told first to `Open` the scene of its job. It answers with `Opened`, maybe after `Compiling`, or with `OpenRefused`, and
-ends. It answers every `RenderUnit` with any number of `Progress` and then exactly one of `Done`, `Failed` or `Stopped`. Units are
-rendered one after the other in the order they were asked for. When the pipe closes, the other side is gone and the child
-ends itself. While it has no units it may be told to `Open` a later job of the same series, and answers as before.
+Each message is framed as a 4-byte big-endian length, one byte for its type, and the record's encoding. The node first
+sends `Open` for the job's scene. The child answers with `Opened`, possibly after `Compiling`, or it answers with
+`OpenRefused` and exits. It answers every `RenderUnit` with any number of `Progress` and then exactly one of `Done`,
+`Failed` or `Stopped`. Units are rendered one at a time, in the order of the requests. When the pipe closes, the node
+is gone, and the child exits. While the child has no units, the node may send `Open` for a later job of the same
+series, which is answered as before.
 
-A scene's own programs may have taken a renderer over, so the node believes none of its words further than they are bounded here.
+A scene's own programs may have taken over the renderer, so the node trusts its messages only within the bounds here.
 """
 
 from __future__ import annotations
@@ -36,10 +37,10 @@ from mesh.wire.codec import BadMessage, decode_record, encode_record
 from mesh.wire.ledger import MissingPath
 
 MAX_FRAME = 16 << 20
-"""Bytes in one framed message; pixels travel as files, so nothing comes near it."""
+"""The maximum bytes of a framed message. Pixels are passed as files, so no message comes near it."""
 
 PAYLOAD_MAX = 4096
-"""Bytes of a payload that is not worth a file."""
+"""The maximum bytes of a payload that is sent inline instead of as a file."""
 
 MAX_FRAME_LOG = 16 << 10
 """Bytes that are kept of the log of a successful frame."""
@@ -48,7 +49,7 @@ LOG_MARK = b"\x1emesh-log:"
 SCENE_OPENED = "opened"
 
 MOST_FILES = 4096
-"""Of one frame."""
+"""The maximum number of files of one frame."""
 
 _PREFIX = struct.Struct(">IB")
 
@@ -59,14 +60,14 @@ Bytes = Annotated[int, Range(0, 2**62)]
 
 @dataclass(frozen=True, slots=True)
 class Open(Message):
-    """Open the scene of a job. From then on the process reaches nothing but what the first of these names."""
+    """Open the scene of a job. From then on, the process can access only what the first `Open` names."""
 
     manifest: Manifest
     scene_dir: Text
     place: LongText
-    """Where the engine's build is on this machine, as the engine told the node."""
+    """The location of the engine's build on this machine, as the engine reported it (`Build.place`)."""
     reads: Annotated[tuple[Text, ...], AtMost(256)]
-    """What that build needs of the machine's files."""
+    """The files and folders that the build must be able to read."""
     threads: int
     gpu: bool = False
     """Whether the sandbox allows what GPU drivers need."""
@@ -80,8 +81,11 @@ class Open(Message):
 
 @dataclass(frozen=True, slots=True)
 class RenderUnit(Message):
-    """Render `unit` and write its payload to the file `target` of the process's folder. For a frame's last step alone, the
-    files `pieces` there hold the pixels of all else of it, in order."""
+    """Render `unit`, and write its payload to the file `target` in the process's folder.
+
+    If the unit is only a frame's post-processing, the files `pieces` in that folder hold the frame's pixels, in
+    order.
+    """
 
     attempt: int
     unit: Unit
@@ -93,14 +97,14 @@ class RenderUnit(Message):
 
 @dataclass(frozen=True, slots=True)
 class Stop(Message):
-    """Give the attempt up, whether it is waiting or running."""
+    """Abandon the attempt, whether it is waiting or running."""
 
     attempt: int
 
 
 @dataclass(frozen=True, slots=True)
 class Shorten(Message):
-    """Render no bucket from `stop` on; those are somebody else's now."""
+    """Render no bucket from `stop` on, because another node has taken those."""
 
     attempt: int
     stop: int
@@ -108,7 +112,7 @@ class Shorten(Message):
 
 @dataclass(frozen=True, slots=True)
 class Compiling(Message):
-    """Comes before the answer to `Open` where the renderer itself has to be compiled before there are any pixels."""
+    """Precedes the answer to `Open` if the renderer must be compiled before it can render."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -140,13 +144,13 @@ class Opened(Message):
 
 @dataclass(frozen=True, slots=True)
 class OpenRefused(Message):
-    """The scene cannot be opened: the sentence says why."""
+    """The scene cannot be opened."""
 
     reason: LongText
     needs: Bytes = 0
-    """Bytes of memory that it takes at least, where this machine has not so many."""
+    """If this machine has too little memory: the minimum bytes that the scene needs."""
     retryable: bool = False
-    """Another machine may well open it."""
+    """Whether another machine might be able to open it."""
     no_room: bool = False
     """This machine has too little disk space to open it."""
 
@@ -159,8 +163,10 @@ class Progress(Message):
 
 @dataclass(frozen=True, slots=True)
 class Done(Message):
-    """The payload is at the target asked for, or, where it is short, here; `unit` is shorter than asked for
-    after a `Shorten`, and where all of it would not fit into memory."""
+    """A unit is finished. Its payload is in the requested target file, or in `payload` if it is small.
+
+    `unit` is shorter than requested after a `Shorten`, or if the whole unit would not fit into memory.
+    """
 
     attempt: int
     unit: Unit
@@ -178,7 +184,7 @@ class Failed(Message):
     reason: LongText
     retryable: bool = True
     needs: Bytes = 0
-    """Bytes of memory that the unit takes at least, with its scene, where this machine has not so many."""
+    """If this machine has too little memory: the minimum bytes that the unit needs, including its scene."""
     missing: Annotated[tuple[MissingPath, ...], AtMost(1024)] = ()
     """Files that the scene needs and that were not uploaded, if that is why."""
     card_full: bool = False
@@ -193,7 +199,7 @@ class Stopped(Message):
 
 @dataclass(frozen=True, slots=True)
 class Warned(Message):
-    """Something about a unit that people should know, though it goes on."""
+    """A warning for the user about a unit, which continues to render."""
 
     attempt: int
     sentence: Text
@@ -204,7 +210,7 @@ class Warned(Message):
 
 @dataclass(frozen=True, slots=True)
 class Begun(Message):
-    """The renderer asked for next is this process."""
+    """The process id of the next renderer that was requested."""
 
     pid: int
 
@@ -213,10 +219,10 @@ class Begun(Message):
 class Ended(Message):
     pid: int
     status: int
-    """Less than 0 for a signal."""
+    """The exit status, which is negative for a signal."""
 
 
-# --- the replayer's part: `python -m mesh.engines.worker.replay`, a child of whoever asks what a sample met ---------
+# --- the replayer's part: `python -m mesh.engines.worker.replay`, a child of the process that traces a sample ---
 
 
 @dataclass(frozen=True, slots=True)
@@ -232,7 +238,7 @@ class Replay(Message):
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """One thing that the path met; `numbers` are named and finite."""
+    """One event on a sample's path. `numbers` are named and finite."""
 
     kind: Text
     bounce: int
@@ -245,8 +251,11 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Story(Message):
-    """What a sample met. `taken` is how many samples the film took of this pixel, `offset` the sample's moment in
-    frames from the frame's, `radiance` what it adds to the beauty, before it is divided by their number."""
+    """The path of one sample.
+
+    `taken` is the number of samples that this pixel got. `offset` is the sample's time relative to its frame, in
+    frames. `radiance` is what it adds to the beauty, before the division by the number of samples.
+    """
 
     frame: int
     x: int
@@ -258,19 +267,19 @@ class Story(Message):
     steps: Annotated[tuple[Step, ...], AtMost(8192)]
 
 
-# --- the checker's part: a child of whoever submits ----------------------
+# --- the checker's part: a child of the submitting process ----------------------
 
 
 @dataclass(frozen=True, slots=True)
 class CheckScene(Message):
-    """Look through a scene as a renderer would. Answered by `Checked`, `OpenRefused` or `TooLargeHere`."""
+    """Check a scene as a renderer would read it. Answered by `Checked`, `OpenRefused` or `TooLargeHere`."""
 
     entry: Text
     files: Annotated[tuple[tuple[Text, Text], ...], AtMost(100_000)]
-    """Each by its name in the scene's folder, and where it lies here."""
+    """Each file's name in the scene's folder, and its local path."""
     options: Annotated[bytes, AtMost(MAX_OPTIONS)]
     frames: Sequence[int]
-    """At which it is posed."""
+    """The frames at which the scene is evaluated."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -280,10 +289,10 @@ class Checked(Message):
 
 @dataclass(frozen=True, slots=True)
 class TooLargeHere(Message):
-    """For this machine: others may render it."""
+    """The scene is too large to check on this machine. Others may still render it."""
 
 
-# --- the frame writer's part: `python -m mesh.engines.output.writer`, a child of whoever collects --------------
+# --- the frame writer's part: `python -m mesh.engines.output.writer`, a child of the collecting process ---
 
 
 class Existing(StrEnum):
@@ -296,21 +305,23 @@ class Existing(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class WriteFrame(Message):
-    """Put a frame together from its payload files. Pixels are written to each of `files`, by their endings; `metadata` goes
-    into the EXR, which is exact whatever the `look`. Files that the renderer wrote go where they belong beside `name`, the
-    frame's without an ending. Answered by `Written` or `WriteFailed`.
+    """Assemble a frame from its payload files. Answered by `Written` or `WriteFailed`.
+
+    Pixels are written to each of `files`, in the format of its extension. `metadata` goes into the EXR, whose values
+    do not depend on `look`. Files that the renderer wrote are placed relative to `name`, which is the frame's path
+    without an extension.
     """
 
     frame: int
     picture: Picture
-    """The job's. Any member may have made the payloads: those that show something else are useless."""
+    """The job's picture. Any member may have made the payloads, so those that do not match it are rejected."""
     payloads: Annotated[tuple[Text, ...], AtMost(65536)]
     files: Annotated[tuple[Text, ...], AtMost(8)]
     metadata: Annotated[tuple[tuple[Text, Text], ...], AtMost(64)] = ()
     look: Look = Look()
     name: Text = ""
     existing: Existing = Existing.REFUSE
-    """Only those are refused here that the picture does not name: the others were looked for before."""
+    """The writer refuses only files that the picture does not name. The others were checked earlier."""
     keep: Annotated[tuple[Text, ...], AtMost(MOST_FILES)] = ()
     """Extra files that belong to another job, by their names in the payload. They are written only if they are missing."""
 
@@ -326,8 +337,9 @@ class MakePreview(Message):
 
 @dataclass(frozen=True, slots=True)
 class CheckLook(Message):
-    """Whether frames can be written with this `look`, before any is there. Answered by `Written`, of no files, or
-    `WriteFailed`."""
+    """Check that frames can be written with this `look`, before any exists. Answered by an empty `Written`, or
+    `WriteFailed`.
+    """
 
     look: Look
     colorspace: str = ""
@@ -336,28 +348,30 @@ class CheckLook(Message):
 
 @dataclass(frozen=True, slots=True)
 class Written(Message):
-    """What was written: each file's path and its SHA-256 in hex; and what people should be told of the picture."""
+    """The frame was written. `files` has each path and its SHA-256 in hex, and `remark` is a note on the picture for
+    the user.
+    """
 
     files: Annotated[tuple[tuple[Text, Text], ...], AtMost(MOST_FILES)]
     remark: Remark | None = None
     suits: float | None = None
-    """Stops of exposure that suit its job; None where nobody knows."""
+    """The stops of exposure that suit the job, or None if that is unknown."""
     kept: Annotated[tuple[Text, ...], AtMost(MOST_FILES)] = ()
-    """Those of `files` that were there already, and are left as they were."""
+    """Those of `files` that already existed, and were left unchanged."""
 
 
 @dataclass(frozen=True, slots=True)
 class WriteFailed(Message):
-    """Nothing was left behind; the sentence says why."""
+    """Writing failed, and left no files behind."""
 
     reason: LongText
     exit_code: int
     useless: bool = False
-    """The payloads are no frame of the job: whoever rendered them is to blame, and other frames may well be written."""
+    """The payloads are not a frame of the job. The node that rendered them is at fault, and other frames may be fine."""
     in_the_way: bool = False
-    """A file of the user's has the name of one of the frame's."""
+    """One of the user's files has the name of one of the frame's files."""
     in_use: bool = False
-    """Another program has one of the frame's files open. Other frames may well be written."""
+    """Another program has one of the frame's files open. Other frames may still be written."""
 
 
 _TYPES: tuple[type[Message], ...] = (
@@ -409,7 +423,7 @@ def _decode(number: int, body: bytes) -> Message:
 
 
 class Unframer:
-    """Cuts a stream of bytes back into messages. Raises BadMessage on anything else."""
+    """Splits a byte stream into messages. Raises BadMessage on invalid data."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
@@ -451,15 +465,16 @@ def log_mark(what: int | str) -> bytes:
 
 
 def answers_out() -> BinaryIO:
-    """Where a child process writes its answers. What a library prints must not get into them: from now on that goes to
-    standard error."""
+    """Return a child process's stream for answers. Standard output now goes to standard error, so libraries cannot
+    corrupt it.
+    """
     answers = os.fdopen(os.dup(1), "wb")
     os.dup2(2, 1)
     return answers
 
 
 def answer_all(answer: Callable[[Any], Message]) -> None:
-    """All that a child process does: answers one request after the other, until nobody asks any more."""
+    """Run a child process's main loop: answer each request in turn, until standard input closes."""
     answers = answers_out()
     while (request := read_message(sys.stdin.buffer)) is not None:
         answers.write(frame(answer(request)))

@@ -1,9 +1,8 @@
-"""The node's end of the session protocol: a renderer process for each job, started when work comes, outlived by none.
+"""The node's end of the session protocol. Each job gets a renderer process when work arrives, and none outlives the node.
 
-Which process has which job is for `open_jobs.py` to say.
-
-A crash, hang or memory overrun of the renderer costs the unit it was rendering, never the node: that is
-answered with EngineFailed carrying the last lines of its log. What waited behind it goes to a fresh process.
+`open_jobs.py` decides which process has which job. If a renderer crashes, hangs or runs out of memory, only its
+current unit fails, and never the node. That unit is answered with EngineFailed and the end of the renderer's log. The
+units behind it go to a new process.
 """
 
 from __future__ import annotations
@@ -61,7 +60,7 @@ from mesh.wire.codec import BadMessage
 from mesh.wire.effects import Attempt
 
 IDLE_SECONDS = 300.0
-"""After this long without work all of them end, and give their memory back."""
+"""After this long without work, all renderer processes end and free their memory."""
 
 CARD_IDLE_SECONDS = 6
 """How long an animation stays on a graphics card without work. A still stays longer, because its next version often follows."""
@@ -70,10 +69,10 @@ EARLY_SECONDS = 60
 """How long a process waits for the job that it was started for."""
 
 STOP_SECONDS = 5.0
-"""How long a renderer may take to give a unit up before its process is ended, and the scene it has open with it."""
+"""How long a renderer may take to abandon a unit. After that its process is ended, and its open scene is lost."""
 
-_LOOK_SECONDS = 0.1
-"""Between two looks at a renderer that is to give a unit up."""
+_POLL_SECONDS = 0.1
+"""The interval for checking a renderer that should abandon a unit."""
 
 
 class EngineHost:
@@ -89,24 +88,26 @@ class EngineHost:
         lane: int = 0,
         hosts: Sequence[EngineHost] = (),
     ) -> None:
-        """`tell` gets what a renderer said at one time, in order. `environment` is what processes have beside ours;
-        `builds` are those of this machine, by their engine's name and their own. `hosts` are all that share it, each with a
-        lane."""
+        """`tell` receives the renderers' events in order, a batch at a time.
+
+        `environment` has further variables for the processes. `builds` are this machine's builds, by engine name and
+        build name. `hosts` are all hosts that share the machine, each with its own lane.
+        """
         self._spool = spool
         self._tell = tell
         self._hosts = hosts
         self._open = OpenJobs(spool, threads, environment, builds, lane, self._held_beside)
         self._tasks: dict[Attempt, Task] = {}
-        """In the order in which they are rendered: first those that a process has, all of one job."""
+        """In rendering order. Those that a process already has come first, and all belong to one job."""
         self._waiting: deque[Task] = deque()
-        """Those that none has; some of them may have been given up."""
+        """The tasks that no process has yet. Some may have been abandoned."""
         self._news: list[EngineEvent] = []
         self._stopped = trio.Event()
         self._idle_seconds = 0
 
     @property
     def stage(self) -> Stage:
-        """What the renderer is at where it has work and no pixels of it."""
+        """The stage that delays the first unit, or READY if there is none."""
         first = self._first
         if first is None:
             return Stage.READY
@@ -125,17 +126,17 @@ class EngineHost:
 
     @property
     def pid(self) -> int | None:
-        """Of the process used last."""
+        """The id of the most recently used process."""
         return self._open.jobs[-1].renderer.pid if self._open.jobs else None
 
     @property
     def log(self) -> str:
-        """The end of what it has written, of whatever units."""
+        """The end of the most recently used process's output, across all its units."""
         return self._open.jobs[-1].renderer.log if self._open.jobs else ""
 
     @property
     def folders(self) -> set[Path]:
-        """Of scenes that a process may still read."""
+        """The scene folders that a process may still read."""
         return {folder for job in self._open.jobs for folder in (job.scene_dir, *job.earlier)}
 
     # --- what the node asks ---------------------------------------------------------------------------
@@ -167,8 +168,11 @@ class EngineHost:
             self._idle_seconds = 0
 
     def stop(self, attempt: Attempt, patience: float = STOP_SECONDS) -> None:
-        """Give an attempt up; nothing more will be heard of it. A renderer that is at it still after `patience`
-        seconds is ended: at once where that is 0, so that the machine is free for others."""
+        """Abandon an attempt. No result or failure is reported for it.
+
+        A renderer that is still working on it after `patience` seconds is ended. With 0 that happens at once, to free
+        the machine for others.
+        """
         task = self._tasks.get(attempt)
         if task is None or task.stopping:
             return
@@ -247,7 +251,7 @@ class EngineHost:
         """Return the processes of its renderers."""
         return [process for job in self._open.jobs for process in job.renderer.family()]
 
-    # --- who renders what -----------------------------------------------------------------------------
+    # --- assigning units to processes -----------------------------------------------------------------
 
     @property
     def _first(self) -> Task | None:
@@ -255,7 +259,7 @@ class EngineHost:
         return next(iter(self._tasks.values()), None)
 
     def _hand_out(self) -> None:
-        """Gives units to the process of their job, as soon as no other job's are before them."""
+        """Give waiting units to their job's process, unless units of another job are ahead of them."""
         while self._waiting:
             task, first = self._waiting[0], self._first
             if self._tasks.get(task.attempt) is task:
@@ -287,7 +291,7 @@ class EngineHost:
             renderer.say(Shorten(task.attempt, task.limit))
 
     def held(self) -> int:
-        """Bytes of memory that its renderers have."""
+        """Return the bytes of memory that its renderers use."""
         return self._open.held()
 
     def worked(self) -> float:
@@ -303,7 +307,7 @@ class EngineHost:
     def _held_beside(self) -> int:
         return sum(host.held() for host in self._hosts if host is not self)
 
-    # --- life -----------------------------------------------------------------------------------------
+    # --- lifecycle ------------------------------------------------------------------------------------
 
     async def run(self) -> None:
         """Serve until cancelled; the renderer processes end with it."""
@@ -312,24 +316,24 @@ class EngineHost:
         async with trio.open_nursery() as starting:
             try:
                 async with trio.open_nursery() as nursery:
-                    nursery.start_soon(self._rest)
-                    nursery.start_soon(self._end_deaf)
+                    nursery.start_soon(self._end_idle)
+                    nursery.start_soon(self._end_unresponsive)
                     nursery.start_soon(self._report_activity)
                     async for each in self._open.new:
                         if isinstance(each, Starter):
                             starting.start_soon(each.run)
                         else:
-                            nursery.start_soon(self._tend, each)
+                            nursery.start_soon(self._supervise, each)
             finally:
                 self._open.end_starters()
 
-    async def _tend(self, renderer: Renderer) -> None:
-        """One process, from its start to its end."""
-        await renderer.run(lambda messages: self._hear(renderer, messages))
-        self._bury(renderer)
+    async def _supervise(self, renderer: Renderer) -> None:
+        """Run one renderer process, and clean up after it exits."""
+        await renderer.run(lambda messages: self._on_messages(renderer, messages))
+        self._on_exit(renderer)
 
-    async def _rest(self) -> None:
-        """Looks every second whether there is work."""
+    async def _end_idle(self) -> None:
+        """Check every second for idle processes, and end those that have been idle for too long."""
         while True:
             await trio.sleep(1)
             self._idle_seconds = 0 if self._tasks else self._idle_seconds + 1
@@ -343,9 +347,12 @@ class EngineHost:
                 self._open.end_all()
                 self._open.end_starters()
 
-    async def _end_deaf(self) -> None:
-        """Ends a renderer that will not let go of a unit which was given up: a kernel, a scene that is being opened and
-        a compiler cannot be interrupted. Units that wait behind another are answered in their turn."""
+    async def _end_unresponsive(self) -> None:
+        """End a renderer that does not abandon a stopped unit in time. Kernels, scene loading and compilers cannot be
+        interrupted.
+
+        Only the first unit is timed. One that waits behind it is answered in its turn.
+        """
         held: tuple[Attempt, float] | None = None
         while True:
             at = self._first
@@ -356,7 +363,7 @@ class EngineHost:
             elif trio.current_time() - held[1] >= at.patience:
                 self._open.end(at.job)
             if any(task.stopping for task in self._tasks.values()):
-                await trio.sleep(_LOOK_SECONDS)
+                await trio.sleep(_POLL_SECONDS)
             else:
                 self._stopped = trio.Event()
                 await self._stopped.wait()
@@ -380,10 +387,10 @@ class EngineHost:
             if has_computed or has_logged:
                 self._tell([EngineWorking(task.attempt)])
 
-    # --- what renderers say ---------------------------------------------------------------------------
+    # --- messages from renderers ----------------------------------------------------------------------
 
-    def _hear(self, renderer: Renderer, messages: Sequence[Message]) -> None:
-        job = next((one for one in self._open.jobs if one.renderer is renderer), None)
+    def _on_messages(self, renderer: Renderer, messages: Sequence[Message]) -> None:
+        job = next((candidate for candidate in self._open.jobs if candidate.renderer is renderer), None)
         for message in messages:
             if job is not None and job in self._open.jobs:
                 self._answer(job, message)
@@ -406,7 +413,7 @@ class EngineHost:
             case Failed(card_full=True) if job.uses_gpu:
                 self._card_full(job, message)
             case Failed(attempt=number, needs=needs):
-                if needs and self._again_alone(job):
+                if needs and self._retry_alone(job):
                     return
                 task = self._tasks.get(Attempt(number))
                 if task is not None:
@@ -441,11 +448,11 @@ class EngineHost:
                 job.compiling = True
             case CompilingKernels(is_active=is_active):
                 self._time_kernels(job, is_active=is_active)
-            case OpenRefused() if job.earlier:  # which may be to blame: a new process has the last word
+            case OpenRefused() if job.earlier:  # earlier jobs may be the cause, so a new process decides
                 self._open.end(job)
                 self._take_back(job.renderer)
             case OpenRefused(reason=reason, needs=needs, retryable=retryable):
-                if needs and self._again_alone(job):
+                if needs and self._retry_alone(job):
                     return
                 for task in self._given(job.renderer):
                     self._fail(
@@ -508,8 +515,8 @@ class EngineHost:
         self._open.end(job)
         self._take_back(job.renderer)
 
-    def _again_alone(self, job: OpenJob) -> bool:
-        """Whether others had some of the memory that was too little for `job`: they end, and it begins anew."""
+    def _retry_alone(self, job: OpenJob) -> bool:
+        """Retry a job that ran out of memory if other jobs were open too, by ending all processes. Return whether it did."""
         if len(self._open.jobs) == 1:
             return False
         self._open.end_all()
@@ -521,7 +528,7 @@ class EngineHost:
         return [task for task in self._tasks.values() if task.job and task.job.renderer is renderer]
 
     def _take_back(self, renderer: Renderer) -> None:
-        """What it has goes to the next process of that job."""
+        """Put a process's units back at the front of the queue, for the job's next process."""
         given = self._given(renderer)
         for task in given:
             if task.stopping:
@@ -563,7 +570,7 @@ class EngineHost:
             )
 
     def _close(self, task: Task) -> None:
-        """Nobody is to hear of it any more."""
+        """Forget a task, and delete its temporary files."""
         del self._tasks[task.attempt]
         if task.job is not None:
             task.job.renderer.clear_up([task.target, *task.earlier, *(piece.name for piece in task.pieces)])
@@ -575,8 +582,8 @@ class EngineHost:
         if news:
             self._tell(news)
 
-    def _bury(self, renderer: Renderer) -> None:
-        """The process is gone. The unit it rendered has failed, and the next process gets the others."""
+    def _on_exit(self, renderer: Renderer) -> None:
+        """Handle a process's exit. Its current unit fails, and the next process gets the others."""
         self._open.gone(renderer)
         renderer.outputs.finish()
         for task in self._given(renderer)[:1]:
