@@ -87,6 +87,7 @@ from mesh.services.requests import views as request_views
 from mesh.services.requests.errors import NotBegun, NothingToFollow
 from mesh.services.requests.request import Request
 from mesh.services.requests.service import RequestService
+from mesh.services.shots.rows import ShotRows
 from mesh.services.shots.service import ShotService
 from mesh.services.stills.service import NodeStills
 from mesh.services.uploads import Uploads
@@ -135,6 +136,7 @@ class NodeService:
         )
         self.monitoring.journal.read_thumbnail = self.previews.thumbnail
         self.shots = ShotService(node.paths, self.status)
+        self.shot_rows: ShotRows = ShotRows(node, self._job_status)
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.watched_folders = WatchedFolders(node.revision.bump)
@@ -148,7 +150,13 @@ class NodeService:
         self.monitoring.checkups.all_problems = self.problems.collect
         self.feed = StatusFeed(
             lambda: NodeSource(
-                node, self.requests, self.machines, self._describe, self.live.sessions, self.problems
+                node,
+                self.requests,
+                self.machines,
+                self._describe,
+                self.live.sessions,
+                self.problems,
+                self.shot_rows,
             )
         )
         self.projects: ProjectUploads = ProjectUploads(node)
@@ -176,7 +184,8 @@ class NodeService:
         return replace(status, live=self.live.sessions(), problems=self.problems.of_farm())
 
     def _describe(self, status: JobStatus, mounts: Container[str] = ()) -> JobStatus:
-        return self.problems.completed(self.previews.describe(self.deliveries.describe(status, mounts)))
+        status = self.previews.describe(self.deliveries.describe(status, mounts))
+        return self.shot_rows.describe(self.problems.completed(status))
 
     def _drive_problems(self) -> list[Problem]:
         return drive_problems((*self.requests.problems(), *self.deliveries.problems()))

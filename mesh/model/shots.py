@@ -35,6 +35,19 @@ class FilmPlace:
 
 
 @dataclass(frozen=True, slots=True)
+class ShotRow:
+    """How one row of a list of jobs stands for a shot whose newest job renders only some of its frames."""
+
+    job: str
+    """The ID of the job that has the row. The other jobs with this record are delivered, and the row counts their frames."""
+    frames: str
+    """The frames of the whole shot, as a frame set."""
+    frames_total: int
+    other_frames: int
+    """How many of the frames outside that job have been written by jobs of the same version."""
+
+
+@dataclass(frozen=True, slots=True)
 class VersionStatus:
     """One state of a shot's scene and options."""
 

@@ -23,6 +23,7 @@ from mesh.model.progressive import ProgressiveStatus
 from mesh.model.provenance import SourceRevision
 from mesh.model.queues import QueueStatus
 from mesh.model.requests import BlockerKind, RequestState
+from mesh.model.shots import ShotRow
 from mesh.model.transfer import TransferStatus
 from mesh.model.verdict import Verdict, judge
 from mesh.model.words import duration, plural
@@ -407,6 +408,8 @@ class JobStatus:
     """Why it does not progress, and what else is wrong with it. The worst comes first. Those of a movie cover its segments."""
     after_ids: tuple[str, ...] = ()
     """The IDs of the jobs in `after`."""
+    shot_row: ShotRow | None = None
+    """Set if the job is only a part of its shot. Only the submitting machine reports it, and nodes up to 0.5.0 do not."""
 
     DERIVED_FIELDS = ("verdict", "verdict_reason", "folded", "subject")
 

@@ -15,6 +15,8 @@ def delivered_cell(job: JobStatus) -> str:
     if job.delivery is DeliveryState.NONE:
         return "-"
     mark = " held" if job.delivery is DeliveryState.HELD else _MARKS.get(job.verdict, "")
+    if is_partly_delivered(job):
+        mark = ""
     if (
         job.movie
         and job.delivery in (DeliveryState.HELD, DeliveryState.REPLACED)
@@ -24,6 +26,11 @@ def delivered_cell(job: JobStatus) -> str:
     if job.movie:
         return f"{'written' if job.frames_delivered else 'not yet'}{mark}"
     return f"{job.frames_delivered}/{job.frames_total}{mark}"
+
+
+def is_partly_delivered(job: JobStatus) -> bool:
+    """Whether a row `with_whole_shot` has frames that another version, or none, has written."""
+    return job.verdict is Verdict.CURRENT and job.shot_row is not None and job.frames_done < job.frames_total
 
 
 def is_one_movie(job: JobStatus) -> bool:
@@ -40,4 +47,6 @@ def written_words(job: JobStatus, count: int) -> str:
 
 
 def delivered_style(job: JobStatus) -> str:
+    if is_partly_delivered(job):
+        return "yellow"
     return "red" if job.delivery is DeliveryState.HELD else "green" if job.verdict is Verdict.CURRENT else ""

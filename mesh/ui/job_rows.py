@@ -22,6 +22,26 @@ def as_shown(job: JobStatus) -> JobStatus:
     return replace(job, state=movie.state, fraction=movie.fraction, waiting=movie.waiting)
 
 
+def has_row(job: JobStatus) -> bool:
+    """Whether the status view lists the job. The row of a shot's newest job counts the frames of the earlier ones."""
+    return not (job.hidden or job.folded) and (job.shot_row is None or job.shot_row.job == job.job)
+
+
+def with_whole_shot(job: JobStatus) -> JobStatus:
+    """Give the job that stands for a shot the frames and the progress of that shot."""
+    row = job.shot_row
+    if row is None or row.job != job.job:
+        return job
+    return replace(
+        job,
+        frames=row.frames,
+        frames_total=row.frames_total,
+        frames_done=job.frames_done + row.other_frames,
+        frames_delivered=job.frames_delivered + row.other_frames,
+        fraction=(job.fraction * job.frames_total + row.other_frames) / row.frames_total,
+    )
+
+
 def below_their_shots(jobs: Iterable[JobStatus]) -> list[JobStatus]:
     """Keep the order, but move each movie to just after its shot if that is listed."""
     listed = {job.job: job for job in jobs}

@@ -27,16 +27,18 @@ from mesh.model.status import (
 )
 from mesh.model.status_problems import problem_of
 from mesh.model.words import duration, engine_words, percent, picture, plural, size
-from mesh.ui.delivered import delivered_cell, delivered_style
+from mesh.ui.delivered import delivered_cell, delivered_style, is_partly_delivered
 from mesh.ui.job_rows import (
     as_shown,
     below_their_shots,
     distinct_name_cells,
     frames_cell,
+    has_row,
     machines_cell,
     machines_note,
     queue_note,
     state_cell,
+    with_whole_shot,
 )
 from mesh.ui.live_lines import live_lines
 from mesh.ui.pieces import (
@@ -120,7 +122,7 @@ class WholeLines:
 
 
 def _listed_jobs(status: MeshStatus) -> list[JobStatus]:
-    jobs = [as_shown(job) for job in status.jobs if not (job.hidden or job.folded)]
+    jobs = [with_whole_shot(as_shown(job)) for job in status.jobs if has_row(job)]
     active = [job for job in jobs if job.state not in ENDED or job.delivery in UNDER_WAY]
     first = {job.job for job in active} | {job.movie.shot for job in active if job.movie}
     return below_their_shots(sorted(jobs, key=lambda job: job.job not in first))
@@ -323,7 +325,7 @@ def jobs_table(jobs: Sequence[JobStatus], width: int) -> RenderableType:
 
 
 def job_style(job: JobStatus) -> str:
-    return "yellow" if problem_of(job, Topic.OUTDATED) else JOB_STYLES[job.state]
+    return "yellow" if problem_of(job, Topic.OUTDATED) or is_partly_delivered(job) else JOB_STYLES[job.state]
 
 
 def _frames_text(job: JobStatus) -> Text:

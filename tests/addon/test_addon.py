@@ -190,8 +190,10 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
         job("kitchen", 0, 4, state=JobState.WAITING, unlisted=True),
         job("garden", 24, 6),
         job("garden", 0, 5, state=JobState.PAUSED),
-        job("attic", 0, 8, state=JobState.CANCELLED, superseded=True),
-        job("attic", 24, 7),
+        job("attic", 0, 8, state=JobState.CANCELLED, superseded=True, newer_version="a7"),
+        job("attic", 24, 7, job="a7"),
+        job("cellar", 24, -4, job="c4"),
+        job("cellar", 0, -3, state=JobState.PAUSED, newer_version="c4"),
         job("roof", 24, -1),
         job("roof", 7, -2, state=JobState.CANCELLED),
     )
@@ -201,6 +203,7 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
     ] == [
         ("kitchen", "waiting", "NONE"),
         ("garden", "delivered, 1 paused", "NONE"),
+        ("cellar", "delivered, 1 paused", "NONE"),
         ("kitchen", "delivered, 1 failed", "ERROR"),
         ("kitchen", "delivered", "NONE"),
         ("attic", "cancelled", "NONE"),

@@ -22,6 +22,7 @@ from .words import (
     listed_shots,
     progress_words,
     row_end,
+    row_icon,
     verdict_notes,
     verdict_of,
 )
@@ -86,10 +87,10 @@ class RENDER_MESH_UL_jobs(bpy.types.UIList):
     def draw_item(self, _context, layout, _data, _item, _icon, _active_data, _active_property, index):
         for shot in shots()[index : index + 1]:
             leading = leading_job(shot, _jobs())
-            layout.label(text=shot[0]["name"], icon=job_icon(leading), translate=False)
+            layout.label(text=shot[0]["name"], icon=row_icon(leading), translate=False)
             right = layout.row()
             right.alignment = "RIGHT"
-            text, icon = row_end(shot, leading, _jobs())
+            text, icon = row_end(shot, leading)
             right.label(text=text, icon=icon)
 
     def draw_filter(self, _context, layout):

@@ -7,7 +7,6 @@ import textwrap
 import time
 
 from . import problems, system
-from .frames import frames_left
 from .option_names import CHECKBOXES, with_panel_names
 
 LIBRARIES = "Library Folders"
@@ -261,29 +260,32 @@ def leading_job(shot: list[dict], jobs: list[dict]) -> dict:
     return newest
 
 
-def _leaves_older_frames(newest: dict, jobs: list[dict]) -> bool:
-    """Whether a replaced version of the shot has frames that no current job has written again."""
-
-    def is_version(job: dict) -> bool:
-        return all(job.get(key) == newest.get(key) for key in ("name", "destination", "submitter_node"))
-
-    def frames_of(verdict: str) -> str:
-        versions = (job for job in jobs if is_version(job) and verdict_of(job) == verdict)
-        return ",".join(job["frames"] for job in versions if job.get("frames_delivered"))
-
-    replaced = frames_of("replaced")
-    return bool(replaced and frames_left(replaced, frames_of("current")))
+def _shot_frames(job):
+    """How many frames a job's shot has, and how many of them other jobs of its version have written."""
+    row = job.get("shot_row")
+    return (row["frames_total"], row["other_frames"]) if row else (job["frames_total"], 0)
 
 
-def row_end(shot, leading, jobs=()):
+def _is_partly_delivered(job):
+    total, others = _shot_frames(job)
+    return verdict_of(job) == "current" and job["frames_total"] + others < total
+
+
+def row_icon(leading):
+    """A shot has no check mark while some of its frames are from another version."""
+    return "RENDER_RESULT" if _is_partly_delivered(leading) else job_icon(leading)
+
+
+def row_end(shot, leading):
     """The text and the icon at the end of a shot's row. An older job is mentioned if it has a problem or work left."""
     newest, *older = shot
-    text = f"{100 * leading['fraction']:.0f} %" if verdict_of(leading) == "running" else _word(leading)
+    text, (total, others) = _word(leading), _shot_frames(leading)
+    if text == "running":
+        text = f"{100 * (leading['fraction'] * leading['frames_total'] + others) / max(1, total):.0f} %"
+    elif _is_partly_delivered(leading):
+        text = f"{leading['frames_total'] + others} of {total} delivered"
     if leading is not newest:
         text = f"{'movie' if leading.get('movie') else 'package'} {text}"
-    elif text == "delivered" and _leaves_older_frames(newest, jobs):
-        # The other frames may be current too, because the status does not say whether the scene has changed.
-        text = f"{'frames' if newest['frames_total'] > 1 else 'frame'} {newest['frames']} delivered"
     if newest.get("awaits_turn") and (newest["queue"] or {}).get("waits"):
         text = newest["queue"]["label"]
     troubled = [verdict_of(job) for job in older if job_icon(job) == "ERROR"]
@@ -306,7 +308,7 @@ def listed_jobs(jobs):
 
 
 def listed_shots(status):
-    """The rows of the list. Each has the jobs of one name from one machine, newest first.
+    """The rows of the list. Each has the jobs of one name from one machine. The one that the node calls newest is first.
 
     Single frames have a row of their own. A movie or a package has none, because it is shown with the job that renders its frames.
     """
@@ -318,15 +320,30 @@ def listed_shots(status):
             job.get("unlisted"),
         )  # a request has no node yet
 
-    # The node folds away a take that was cancelled before it wrote anything, but the artist may want to continue it.
-    newest = {key(job): job for job in sorted(status["jobs"], key=lambda job: job["submitted_ms"])}
-    kept = {job["job"] for job in newest.values() if job["state"] == "cancelled" and not job.get("part_of")}
+    kept = _abandoned(status["jobs"])
     jobs = listed_jobs({**job, "folded": False} if job["job"] in kept else job for job in status["jobs"])
     ids, shots = {job["job"] for job in jobs}, {}
     for job in jobs:
         if job.get("part_of") not in ids:
             shots.setdefault(key(job), []).append(job)
-    return [sorted(shot, key=lambda job: -job["submitted_ms"]) for shot in shots.values()]
+
+    def place(job):
+        return bool(job.get("newer_version")) and job["job"] not in kept, -job["submitted_ms"]
+
+    return [sorted(shot, key=place) for shot in shots.values()]
+
+
+def _abandoned(jobs):
+    """For each shot, the last job that was cancelled before it wrote anything, unless another was submitted afterwards.
+
+    The node names an earlier job as the shot's newest and folds this one away, but the artist may want to continue it.
+    """
+    submitted, last = {job["job"]: job["submitted_ms"] for job in jobs}, {}
+    for job in sorted(jobs, key=lambda job: job["submitted_ms"]):
+        newest = job.get("newer_version")
+        if newest in submitted and submitted[newest] < job["submitted_ms"] and not job.get("part_of"):
+            last[newest] = job
+    return {job["job"] for job in last.values() if job["state"] == "cancelled" and not job.get("lost_files")}
 
 
 def counted(count, word):

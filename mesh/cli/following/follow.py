@@ -25,7 +25,7 @@ from mesh.cli.following.following import (
 from mesh.cli.following.interrupting import continues
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
 from mesh.cli.following.report import Closing
-from mesh.cli.following.stuck import has_stopped_writing, newest, stopped_by, why_it_cannot_fit
+from mesh.cli.following.stuck import continuation, has_stopped_writing, stopped_by, why_it_cannot_fit
 from mesh.cli.shared.pipes import drop_output, ending_with_reader
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import WriterClient
@@ -241,7 +241,7 @@ def _is_cut_off(job: JobStatus) -> bool:
 
 def _is_taken_over(client: Client, job: JobStatus) -> bool:
     """Whether the job was resubmitted, and this machine's node delivers its successor."""
-    successor = newest(client, job.job) if job.successor else job
+    successor = continuation(client, job)
     return (
         successor.job != job.job
         and bool(successor.destination)
@@ -254,7 +254,7 @@ def _await_successor(
 ) -> Generator[Pause, None, JobStatus]:
     client, told = following.client, old.job
     while True:
-        job = newest(client, old.job)
+        job = continuation(client, client.job(old.job).status)
         if job.job != told:
             told = job.job
             following.report.note(

@@ -20,7 +20,7 @@ from mesh.cli.following.following import (
 )
 from mesh.cli.following.json_report import JsonReport
 from mesh.cli.following.report import some_names
-from mesh.cli.following.stuck import newest
+from mesh.cli.following.stuck import continuation
 from mesh.jobs.results.client_delivery import ClientDelivery
 from mesh.model.ids import short
 from mesh.model.status import ENDED, JobStatus
@@ -70,7 +70,7 @@ def continues(followed: Sequence[tuple[Following, ClientDelivery]]) -> bool:
 def _interrupted_job(following: Following, delivery: ClientDelivery) -> _InterruptedJob:
     job = delivery.collector.job
     status = following.client.job(job).status
-    current = newest(following.client, job) if status.successor else status
+    current = continuation(following.client, status)
     if current.job != status.job and current.destination:
         return _InterruptedJob(following, delivery, current.job, successor=current, can_deliver=False)
     return _InterruptedJob(following, delivery, job, successor=None, can_deliver=_can_deliver(following, job))

@@ -11,7 +11,7 @@ import click
 from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.brief_progress import BriefProgress, JobProgress
-from mesh.cli.following.stuck import has_stopped_writing, is_held, newest, stopped_by, why_stopped
+from mesh.cli.following.stuck import continuation, has_stopped_writing, is_held, stopped_by, why_stopped
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState
@@ -167,7 +167,7 @@ class NodeWriting:
         else:
             encoding = self._segments(job) or job
             sources = () if encoding.state is JobState.DONE else _shots_of(job) & self._sources
-            shot = next((newest(self._client, one) for one in sources), None)
+            shot = next((continuation(self._client, self._client.job(one).status) for one in sources), None)
             if not (reason := why_stopped(self._client, shot, encoding, job)):
                 return None
             reason = f"The {job.kind} was not made: {reason}"

@@ -66,14 +66,9 @@ def has_stopped_writing(job: JobStatus) -> bool:
     return job.state in ENDED and job.delivery not in UNDER_WAY
 
 
-def newest(client: Client, job: str) -> JobStatus:
-    """Return the status of a job or, if it was resubmitted before it was done, of the job that replaces it."""
-    status = client.job(job).status
-    return (
-        client.job(status.successor).status
-        if status.successor and status.state is not JobState.DONE
-        else status
-    )
+def continuation(client: Client, job: JobStatus) -> JobStatus:
+    """Return the job itself or, if it was resubmitted before it was done, the successor that the node names."""
+    return client.job(job.successor).status if job.successor and job.state is not JobState.DONE else job
 
 
 def why_stopped(client: Client, shot: JobStatus | None, *parts: JobStatus) -> str:

@@ -26,6 +26,7 @@ from mesh.ui.job_rows import (
     differences,
     distinct_name_cells,
     frames_cell,
+    has_row,
     machines_cell,
     machines_note,
     name_cells,
@@ -33,6 +34,7 @@ from mesh.ui.job_rows import (
     state_cell,
     state_word,
     verdict_age,
+    with_whole_shot,
 )
 from mesh.ui.problems import failure_notices, few_names, problems_beside_row, shared_notices
 
@@ -114,7 +116,7 @@ def jobs(
 
     `rendered` counts the frames that the mesh has. `delivered` counts those that were written on the submitting machine, and
     has a check mark once all are. A movie is listed below its shot. A job is `outdated` if frames that it depends on have
-    been replaced since.
+    been replaced since. In a terminal, a shot that several jobs have made is one row, unless you add --all or --state.
 
     \b
     Examples:
@@ -144,6 +146,8 @@ def jobs(
         hidden = sum(job.hidden and not RULES[job.kind].is_intermediate for job in found)
         older = sum(job.folded and not (job.hidden or verdicts) for job in found)
         found = tuple(job for job in found if not (job.hidden or (job.folded and not verdicts)))
+        if sys.stdout.isatty() and not states:  # scripts rely on one row for each job
+            found = tuple(with_whole_shot(job) for job in found if has_row(job))
     found = found[:last]
     if as_json:
         print_json(found)

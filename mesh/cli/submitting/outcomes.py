@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Sequence
+from collections.abc import Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from enum import StrEnum
 from typing import NamedTuple
 
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
-from mesh.api.errors import NodeGone, RefusedByNode
+from mesh.api.errors import NodeGone, NodeIsOlder, RefusedByNode
 from mesh.cli.following.delivering import remembered
 from mesh.cli.following.ended_jobs import EndedJobs
 from mesh.cli.following.stuck import stopped_by
@@ -73,6 +73,12 @@ class UpdatedShot(NamedTuple):
     lack: str = ""
     """If so, which of its frames, movies and packages were not written."""
 
+    @property
+    def jobs(self) -> list[str]:
+        """The IDs of the jobs that write its files, and of its request while that waits."""
+        ids = (*(job for plan in self.plans for job in plan.jobs), self.plans[-1].deferred)
+        return list(dict.fromkeys(filter(None, ids)))
+
 
 FOLLOW = NextStep("To see the progress", "mesh jobs")
 CANCEL = "To cancel what is unfinished"
@@ -90,14 +96,15 @@ class ShotOutcomes:
         self,
         client: Client | None,
         command: str,
-        updated: Collection[str],
+        updates: Iterable[UpdatedShot],
         ended: EndedJobs,
         *,
         began_ms: int,
         is_interrupted: bool,
     ) -> None:
-        """`command` repeats the request as an update, and `updated` are the names of the shots that it updates."""
-        self._client, self._updated, self._is_interrupted = client, updated, is_interrupted
+        """`command` repeats the request as an update, and `updates` are the shots that it updates."""
+        self._client, self._is_interrupted = client, is_interrupted
+        self._updated = {job for shot in updates for job in shot.jobs}
         self._began_ms, self._seen = began_ms, ended
         self._update_again = NextStep("To update what is left", command)
         self._jobs: dict[str, JobStatus] = {}
@@ -107,6 +114,7 @@ class ShotOutcomes:
     def of_update(self, shot: UpdatedShot) -> ShotOutcome:
         try:
             shot = self._with_latest_plan(shot)
+            self._updated.update(shot.jobs)
             outcome = self._progress_of_update(shot)
         except NodeGone:
             outcome = ShotOutcome(ShotResult.UNKNOWN, (_NO_ANSWER,), (self._update_again,))
@@ -131,8 +139,7 @@ class ShotOutcomes:
         success = ShotOutcome(ShotResult.RENDERED if has_work else ShotResult.CURRENT)
         if not last.deferred and (not has_work or (shot.has_ended and not shot.lack)):
             return success
-        ids = dict.fromkeys((*(job for plan in shot.plans for job in plan.jobs), last.deferred))
-        jobs = [self._status(job) for job in ids if job]
+        jobs = [self._status(job) for job in shot.jobs]
         if found := self._explain(job for job in jobs if not self._was_cancelled_before(job)):
             return found
         if shot.lack:
@@ -186,7 +193,7 @@ class ShotOutcomes:
             status = self._jobs.get(job) or self._client.job(job).status
         except RefusedByNode:
             return None
-        if status.successor and status.verdict is not Verdict.CURRENT:
+        if status.successor:
             return self._status(status.successor)
         status = as_shown(status)
         if status.job in self._seen.replaced:
@@ -263,10 +270,16 @@ class ShotOutcomes:
         return _step(ref_of(job).resubmit().offer(f"Render {job.name} again"))
 
     def _is_updated(self, job: JobStatus) -> bool:
-        if _is_render(job):
-            return job.name in self._updated
-        shot = self._jobs.get(job.part_of)
-        return shot.name in self._updated if shot else bool(self._updated)
+        """Whether the request updates the shot of this job, movie or package."""
+        assert self._client is not None
+        render, same_shot = self._jobs.get(job.part_of, job), {job.job, job.part_of}
+        if self._updated and self._updated.isdisjoint(same_shot):
+            with suppress(NodeIsOlder):  # it keeps no shots, so only the jobs of the plans count
+                for shot in self._client.shots(render.name).shots:
+                    jobs = {other for version in shot.versions for other in version.jobs}
+                    if render.job in jobs:
+                        same_shot |= jobs
+        return not self._updated.isdisjoint(same_shot)
 
 
 def _is_render(job: JobStatus) -> bool:

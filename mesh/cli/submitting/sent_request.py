@@ -52,19 +52,22 @@ class SentRequest:
         from mesh.cli.submitting.summary import summary_lines
 
         is_interrupted = code is ExitCode.INTERRUPTED
+        updates = {
+            job: self.film.shot(job) if self.film and not job.spec.detaches else UpdatedShot([plan])
+            for job, plan in self.shots.items()
+        }
         outcomes = ShotOutcomes(
             client,
             self._as_update(),
-            {job.name for job in self.shots},
+            updates.values(),
             self.ended,
             began_ms=self._began_ms,
             is_interrupted=is_interrupted,
         )
 
         def outcome(job: PlannedJob) -> ShotOutcome:
-            if job in self.shots:
-                film = None if job.spec.detaches else self.film
-                return outcomes.of_update(film.shot(job) if film else UpdatedShot([self.shots[job]]))
+            if job in updates:
+                return outcomes.of_update(updates[job])
             if job not in self.jobs:
                 return ShotOutcome(ShotResult.SKIPPED)
             awaited = self.jobs[job]

@@ -26,6 +26,7 @@ from mesh.services.machines.directory import known_machine_ids
 from mesh.services.machines.service import MachineService
 from mesh.services.problems.collector import ProblemCollector
 from mesh.services.requests.service import RequestService
+from mesh.services.shots.rows import ShotRows
 from mesh.wire.gossip import Meta
 from mesh.wire.jobs import EditName
 
@@ -66,6 +67,7 @@ class NodeSource:
         describe: Callable[[JobStatus], JobStatus],
         live_sessions: Callable[[], tuple[LiveStatus, ...]],
         problems: ProblemCollector,
+        shot_rows: ShotRows,
     ) -> None:
         """`describe` adds what only the control API's services know about a job."""
         self._node = node
@@ -74,6 +76,7 @@ class NodeSource:
         self._describe = describe
         self._live_sessions = live_sessions
         self._problems = problems
+        self._shot_rows = shot_rows
         self._reasons = reasons(
             node, lambda job: self._running.get(job) or self._views.job(job, shares=False)
         )
@@ -103,9 +106,11 @@ class NodeSource:
         for activity in self._views.activities():
             self._jobs.mark(activity.job)
         node.listeners.append(self._listen)
+        shot_rows.listeners.append(self._jobs.mark)
 
     def close(self) -> None:
         self._node.listeners.remove(self._listen)
+        self._shot_rows.listeners.remove(self._jobs.mark)
 
     async def wait(self) -> None:
         """Wait for the node's next change."""

@@ -18,7 +18,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.live_status import LiveStatus
 from mesh.model.problems.problem import Problem
 from mesh.model.status import ActivityStatus, EventStatus, JobStatus, MeshStatus, NodeState, NodeStatus
-from mesh.ui.job_rows import as_shown
+from mesh.ui.job_rows import as_shown, has_row
 from mesh.ui.status.notes import (
     Explanation,
     Urgency,
@@ -255,7 +255,7 @@ def _job_row(status: JobStatus, now: float) -> JobRow:
             (*keywords, "failed" if job.frames_failed else "", *_labels(explanations))
         ).casefold(),
         received=now,
-        is_listed=not (job.hidden or job.folded),
+        is_listed=has_row(job),
         shot=job.movie.shot if job.movie else "",
     )
 

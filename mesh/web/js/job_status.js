@@ -65,6 +65,39 @@ export function shown(job) {
   return job.movie ?? job;
 }
 
+/**
+ * Whether lists leave the job out for a later one: that of a newer version, or one whose row counts this job's frames too.
+ * @param {Api.JobStatus} job
+ */
+export function isEarlier(job) {
+  return job.folded || (job.shot_row ?? job).job !== job.job;
+}
+
+/**
+ * For rows: the job that stands for a shot gets the frames and the progress of that shot.
+ * @param {Api.JobStatus} job
+ * @returns {Api.JobStatus}
+ */
+export function withWholeShot(job) {
+  const row = job.shot_row;
+  if (row?.job !== job.job) return job;
+  return {
+    ...job,
+    frames: row.frames,
+    frames_total: row.frames_total,
+    frames_done: job.frames_done + row.other_frames,
+    fraction: (job.fraction * job.frames_total + row.other_frames) / row.frames_total,
+  };
+}
+
+/**
+ * Whether a row `withWholeShot` has frames that another version, or none, has written.
+ * @param {Api.JobStatus} job
+ */
+function isPartlyDelivered(job) {
+  return job.verdict === "current" && Boolean(job.shot_row) && job.frames_done < job.frames_total;
+}
+
 /** @type {WeakMap<Api.JobStatus[], Map<string, Api.JobStatus>>} */
 const indexes = new WeakMap();
 
@@ -80,6 +113,7 @@ export function shotOf(job) {
 
 /** @param {Api.JobStatus} job */
 export function verdictBadge(job) {
+  if (isPartlyDelivered(job)) return badge("warn", "Partly delivered");
   return queueLabel(job) ? badge("idle", queueLabel(job)) : badge(VERDICTS[job.verdict], verdictLabel(job.verdict));
 }
 
@@ -185,7 +219,7 @@ export function latestThumbnailUrl(job) {
  * @param {Api.JobStatus} job
  */
 export function distinctName(job) {
-  const others = farm.jobs.filter((other) => other.name === job.name && !other.folded && !other.unlisted);
+  const others = farm.jobs.filter((other) => other.name === job.name && !isEarlier(other) && !other.unlisted);
   const own = job.subject.filter((part) => others.some((other) => !other.subject.includes(part)));
   return own.length > 0 ? `${job.name} (${own.join(", ")})` : job.name;
 }

@@ -133,7 +133,7 @@ def test_older_versions_are_folded_and_changes_on_disk_leave_the_verdict_alone(f
     new = update("film-bg", "olive.png")
     page = pages.visit("/jobs?q=film-")
     expect(page.locator("tbody .badge")).to_have_text(["Delivered", "Outdated"])
-    page.get_by_role("button", name=re.compile(r"Show \d+ older version")).click()
+    page.get_by_role("button", name=re.compile(r"Show \d+ earlier job")).click()
     expect(page.locator("tbody .badge")).to_have_text(["Delivered", "Outdated", "Replaced"])
 
     go(page, "/")
@@ -151,6 +151,29 @@ def test_older_versions_are_folded_and_changes_on_disk_leave_the_verdict_alone(f
     for text in ("Missing on disk: frame 2", "Edited on disk: frame 1", "Scene changed since: film-bg.sh"):
         expect(page.locator("main")).to_contain_text(text)
     expect(page.locator(".job-header .badge")).to_have_text("Delivered")
+
+
+def test_the_row_of_a_shot_counts_the_frames_of_all_its_jobs(farm, pages, tmp_path):
+    scene = tmp_path / "long-shot.sh"
+    scene.write_text('cp "$3"/teal.png "$2"')
+    Image.new("RGB", (64, 36), "teal").save(tmp_path / "teal.png")
+
+    def update(frames):
+        words = ("--engine", "command", "--template", "script", "--frames", frames, "-o", tmp_path / "out")
+        farm.mesh("submit", scene, *words, "--update", "--with", "teal.png")
+
+    update("1-2")
+    update("1-3")
+    page = pages.visit("/jobs?q=long-shot")
+    expect(page.locator("tbody .badge")).to_have_text(["Delivered"])
+    expect(page.locator("tbody")).to_contain_text("3 of 3 frames")
+
+    scene.write_text('cp "$3"/teal.png "$2" # changed')
+    update("1-3")
+    scene.write_text('cp "$3"/teal.png "$2" # changed again')
+    update("2")
+    expect(page.locator("tbody .badge")).to_have_text(["Partly delivered"])
+    expect(page.locator("tbody")).to_contain_text("1 of 3 frames")
 
 
 def test_retry_and_missing_files_are_offered_when_a_job_needs_them(farm, pages):

@@ -11,7 +11,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobStatus, NodeStatus
 from mesh.model.words import duration, percent, size
 from mesh.ui.delivered import delivered_cell, delivered_style
-from mesh.ui.job_rows import differences, frames_cell, machines_cell, name_cells, state_cell
+from mesh.ui.job_rows import differences, frames_cell, machines_cell, name_cells, state_cell, with_whole_shot
 from mesh.ui.pieces import QUIET, activity_cells, bar, node_dot
 from mesh.ui.problems import notice_of, problems_beside_row
 from mesh.ui.status.farm import FarmSnapshot, JobRow
@@ -85,7 +85,7 @@ def _route(node: NodeStatus) -> str:
 
 def job_lines(farm: FarmSnapshot, rows: Sequence[JobRow], width: int, *, with_notes: bool) -> list[Text]:
     """Return the line of titles, and a line for each of `rows`."""
-    jobs = [row.record for row in rows]
+    jobs = [with_whole_shot(row.record) for row in rows]
     names, is_wide = _distinct_names(farm, jobs), width >= WIDE
     columns: list[TableColumn[JobStatus]] = [
         TableColumn("job", lambda job: Text(job.short, QUIET), spare=1),

@@ -6,6 +6,7 @@ import {
   distinctName,
   drawQueueEnds,
   framesText,
+  isEarlier,
   isHidden,
   jobProgress,
   latestThumbnailUrl,
@@ -18,6 +19,7 @@ import {
   verdictAge,
   verdictBadge,
   verdictLabel,
+  withWholeShot,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
 import { capitalised, count, moment, number } from "../lib/format.js";
@@ -34,7 +36,7 @@ const STATES = Object.keys(VERDICTS);
 const COLUMNS = [
   { name: "name", label: "Job", cell: drawName, order: (job) => job.name },
   { name: "state", label: "State", cell: drawState, order: (job) => STATES.indexOf(job.verdict) },
-  { name: "done", label: "Progress", cell: drawProgress, order: (job) => shown(job).fraction },
+  { name: "done", label: "Progress", cell: drawProgress, order: (job) => shown(withWholeShot(job)).fraction },
   { name: "priority", label: "Priority", cell: (job) => job.priority, order: (job) => job.priority, descending: true },
   {
     name: "engine",
@@ -80,17 +82,17 @@ export function open(signal) {
     title: () => "Jobs",
     draw() {
       if (jobs.source !== farm.jobs) jobs = listedJobs();
-      const older = jobs.all.length - jobs.newest.length;
+      const older = jobs.all.length - jobs.rows.length;
       const showsOlder = place.query.has("older");
       const onclick = () => setQuery({ older: showsOlder ? "" : "1" });
       const fold =
-        older > 0 && h("button", { onclick }, `${showsOlder ? "Hide" : "Show"} ${count(older, "older version")}`);
+        older > 0 && h("button", { onclick }, `${showsOlder ? "Hide" : "Show"} ${count(older, "earlier job")}`);
       const submit = may("artist") && h("a.button", { href: href("/submit") }, "Submit a scene");
       const nothing = h("div.card", {}, empty("There are no jobs yet.", submit));
       return [
         h("div.row", {}, h("h1.grow", {}, "Jobs"), fold),
         drawQueueEnds(jobs.all),
-        jobs.all.length > 0 ? list.draw(showsOlder ? jobs.all : jobs.newest) : nothing,
+        jobs.all.length > 0 ? list.draw(showsOlder ? jobs.all : jobs.rows) : nothing,
       ];
     },
   };
@@ -98,7 +100,7 @@ export function open(signal) {
 
 function listedJobs() {
   const all = farm.jobs.filter((job) => !isHidden(job));
-  return { source: farm.jobs, all, newest: all.filter((job) => !job.folded) };
+  return { source: farm.jobs, all, rows: all.filter((job) => !isEarlier(job)) };
 }
 
 /** @param {Api.JobStatus} job */
@@ -108,8 +110,10 @@ function drawName(job) {
   const routine = job.state === "paused" || queueLabel(job) ? undefined : job.problems[0];
   const message = routine?.sentence || job.preparing || job.sending;
   const shot = shotOf(job);
-  const frames = shot ? `Movie of ${shot.name}, frames ${shown(job).frames}` : `Frames ${shown(job).frames}`;
-  const plain = [job.folded && "Older version", frames, job.reuse_summary, machinesText(job)]
+  const frames = shot
+    ? `Movie of ${shot.name}, frames ${shown(job).frames}`
+    : `Frames ${shown(withWholeShot(job)).frames}`;
+  const plain = [isEarlier(job) && "Earlier job", frames, job.reuse_summary, machinesText(job)]
     .filter(Boolean)
     .join(" · ");
   const detail = drawTroubleLine(job.problems) || (message && job.state !== "paused" ? capitalised(message) : plain);
@@ -128,13 +132,15 @@ function drawState(job) {
     job.frames_flagged > 0 && `${number(job.frames_flagged)} flagged`,
     verdictAge(job),
   ];
-  return [twoLines(verdictBadge(job), notes.filter(Boolean).join(" · ")), h("div.narrow-only", {}, jobProgress(job))];
+  const row = withWholeShot(job);
+  return [twoLines(verdictBadge(row), notes.filter(Boolean).join(" · ")), h("div.narrow-only", {}, jobProgress(row))];
 }
 
 /** @param {Api.JobStatus} job */
 function drawProgress(job) {
+  const row = withWholeShot(job);
   return [
-    jobProgress(job),
-    h("div.beneath.muted", {}, h("span.grow.clip", {}, framesText(job)), h("span", {}, timeText(job))),
+    jobProgress(row),
+    h("div.beneath.muted", {}, h("span.grow.clip", {}, framesText(row)), h("span", {}, timeText(job))),
   ];
 }

@@ -6,6 +6,7 @@ import {
   drawQueueEnds,
   framesText,
   hasEnded,
+  isEarlier,
   isHidden,
   jobProgress,
   latestThumbnailUrl,
@@ -13,6 +14,7 @@ import {
   shotOf,
   timeText,
   verdictBadge,
+  withWholeShot,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
 import { count, moment, number, siteName } from "../lib/format.js";
@@ -105,7 +107,7 @@ function drawJobs() {
   const running = active.filter((job) => job.state === "running");
   const ordered = [...running, ...active.filter((job) => job.state !== "running")];
   ordered.sort((a, b) => (a.queue?.place ?? 1) - (b.queue?.place ?? 1));
-  const finished = farm.jobs.filter((job) => hasEnded(job) && !isHidden(job) && !job.folded);
+  const finished = farm.jobs.filter((job) => hasEnded(job) && !isHidden(job) && !isEarlier(job));
   const shown = [...ordered.slice(0, MAX_JOBS), ...finished.slice(0, MAX_JOBS)].slice(0, MAX_JOBS);
   if (shown.length === 0) {
     const submit = may("artist") && h("a.button", { href: href("/submit") }, "Submit a scene");
@@ -114,7 +116,7 @@ function drawJobs() {
   const total = active.length + finished.length;
   return card(
     "Jobs",
-    h("ul.plain.stack", {}, shown.map(drawJob)),
+    h("ul.plain.stack", {}, shown.map(withWholeShot).map(drawJob)),
     drawQueueEnds(active),
     total > shown.length && h("p", {}, h("a", { href: href("/jobs") }, `All ${count(total, "job")}`)),
   );
