@@ -254,7 +254,7 @@ class ShotOutcomes:
             )
         cancel = (NextStep(CANCEL, "mesh cancel", job.short, job.steered_on),) if self._is_interrupted else ()
         waiting = problem_of(job, Topic.WAITING)
-        if job.state is JobState.PAUSED and not (waiting and waiting.needs_person):
+        if job.state is JobState.PAUSED and (job.is_request or not (waiting and waiting.needs_person)):
             waiting = paused(ref_of(job))  # a paused request reports what it would wait for next
         if waiting and (waiting.needs_person or not waiting.is_routine):
             watch = () if any(fix.command for fix in waiting.fixes) else (FOLLOW,)
