@@ -73,7 +73,7 @@ class ShotRows:
         )
 
     async def _changed_names(self) -> set[str]:
-        names = set()
+        names: set[str] = set()
         news, self._news = self._news, set()
         for job in news:
             before, now = self._seen.pop(job, None), self._status(job) if self._is_own_render(job) else None
