@@ -1,4 +1,4 @@
-"""Where a node keeps things on this machine: the platform's folders, or MESH_HOME."""
+"""The locations of a node's files: the platform's standard folders, or MESH_HOME."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ SCRATCH = "MESH_WORKER_SCRATCH"
 
 @dataclass(frozen=True, slots=True)
 class Paths:
-    """Where things are on this machine. Nothing is created by asking."""
+    """The paths of this machine's files. Asking for a path does not create it."""
 
     config: Path
     """Folder of `mesh.toml`."""
@@ -32,7 +32,7 @@ class Paths:
 
     @classmethod
     def locate(cls, environ: Mapping[str, str] | None = None) -> Paths:
-        """The platform's folders; MESH_HOME, where set, is both."""
+        """Return the platform's standard folders. If MESH_HOME is set, it is both the configuration and the data folder."""
         environ = os.environ if environ is None else environ
         usual, scratch = cls._usual(environ.get("MESH_HOME")), environ.get(SCRATCH)
         return cls(usual.config, Path(scratch), usual.home) if scratch else usual
@@ -136,7 +136,7 @@ class Paths:
 
     @property
     def control_token(self) -> Path:
-        """File of what the control API wants to be shown on loopback; there while it listens there."""
+        """File with the token that the control API requires on its loopback port. It exists while that port is open."""
         return self.control / "token"
 
     @property

@@ -49,14 +49,14 @@ logger = logging.getLogger(__name__)
 
 @dataclass(frozen=True, slots=True)
 class RunOptions:
-    """How this node lives."""
+    """How the node runs, and when it exits."""
 
     solo: bool = False
-    """Talks to nobody."""
+    """The node does not communicate with any other."""
     ephemeral: bool = False
-    """Ends when its standard input closes and no other command uses it, so that it never outlives those it is there for."""
+    """The node exits when its standard input closes and no other command uses it, so it never outlives its clients."""
     leaves: bool = False
-    """An ephemeral node hands back its work and says goodbye first, because other nodes outlive it."""
+    """An ephemeral node returns its work and leaves the mesh before it exits, because other nodes outlive it."""
     idle_seconds: float | None = None
     """The node exits after this long without work. 0 means never. With None, only a cloud machine exits by itself."""
     health: Address | None = None
@@ -73,13 +73,13 @@ def run_node(
     run_options: RunOptions | None = None,
     ready: Callable[[Address], None] = lambda _address: None,
 ) -> bool:
-    """Run a node until it leaves, or SIGINT or SIGTERM makes it leave; a second one ends it at once.
+    """Run a node until it leaves, and return whether an order asks for a restart.
 
-    Returns whether an order asks for a restart.
+    SIGINT or SIGTERM makes it leave, and a second signal ends it at once. `peers` are addresses from the user. They
+    are saved, and tried with those of earlier runs. `ready` is called in a thread with the address at which the node
+    listens. The caller must hold the lock on the data folder (`node/storage/folder_lock.py`).
 
-    `peers` are addresses from the user. They are saved, and searched with those of earlier runs; `ready` is told, in a thread, where this node
-    listens. The caller holds the data folder (`node/storage/folder_lock.py`). Raises
-    RemovedFromMesh, HomeUnwritable, PortInUse, NoSuchAddress, CannotListen, ControlPortInUse, DiskFault.
+    Raises RemovedFromMesh, HomeUnwritable, PortInUse, NoSuchAddress, CannotListen, ControlPortInUse, DiskFault.
     """
     run_options = run_options or RunOptions()
     resources.keep_heap_small()
@@ -162,8 +162,10 @@ async def _start_services(
 
 
 async def listening(config: NodeConfig) -> Endpoint:
-    """The node's port. A service may be started before its machine's network is up, and waits for the address that it is
-    to listen on. Raises what `open_endpoint` raises."""
+    """Open the node's port. Raises the errors of `open_endpoint`.
+
+    A headless node waits for its address to appear, because a service may start before the machine's network is up.
+    """
     waits = False
     while True:
         try:
@@ -178,7 +180,9 @@ async def listening(config: NodeConfig) -> Endpoint:
 
 
 def _check_cache_drive(paths: Paths, config: NodeConfig) -> None:
-    """Below an empty mount point, the node would start a new cache and take all its frames for lost. Raises NotMounted."""
+    """Raises NotMounted if the cache's drive is not mounted. The node would start a new cache, and treat all its
+    frames as lost.
+    """
     if config.cache.folder:
         drives, folder = Drives(paths), paths.blocks(config.cache)
         drives.check_mounted(str(folder))

@@ -1,4 +1,4 @@
-"""An engine's options: one frozen dataclass makes the flags of `mesh submit`, their help, and what stands in the manifest.
+"""An engine's options. One frozen dataclass defines the flags of `mesh submit`, their help, and their form in the manifest.
 
     @dataclass(frozen=True, slots=True)
     class Options:
@@ -6,8 +6,8 @@
         camera: str = option("", "Camera of the scene. Default: its own choice.", metavar="NAME")
         device: Device | None = option(None, "What renders. Default: as the file says.")
 
-A field is a bool, int, float, str, Enum, a tuple of str, or one of these or None. Numbers have a `Range`; whoever reads the
-options, from the command line or from another node, gets only values within it.
+A field is a bool, int, float, str, Enum, a tuple of str, or one of these or None. A number has a `Range`, which is
+enforced whether the options come from the command line or from another node.
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ class BadOptions(MeshError):
 
 @dataclasses.dataclass(frozen=True, slots=True)
 class How:
-    """How people see an option."""
+    """How an option appears on the command line."""
 
     help: str
     metavar: str
     flag: str
-    """Without its dashes, where the field's name is none for people."""
+    """The flag without its dashes, if it differs from the field's name."""
     section: str
-    """Of the help: it begins with this option."""
+    """The section of the help that begins with this option."""
     read: Callable[[str], Any] | None
-    """For what is written in a way of its own; raises ValueError with a sentence's end: `'x' is no layer`."""
+    """A parser for a special syntax. It raises ValueError with the end of a sentence, such as `'x' is no layer`."""
     negatable: bool = False
     """A switch that also has a flag with `no-`, because its default depends on a setting."""
 
@@ -72,14 +72,14 @@ def option(
 
 
 def how_of(field: dataclasses.Field[Any]) -> How:
-    """What `option` was told."""
+    """Return the metadata that `option` attached to a field."""
     how = field.metadata[_HOW]
     assert isinstance(how, How)
     return how
 
 
 def is_for_people(field: dataclasses.Field[Any]) -> bool:
-    """A plain field is the engine's own: it settles it when it plans the job."""
+    """Whether users can set the field. A plain field is internal, and the engine sets it when it plans the job."""
     return _HOW in field.metadata
 
 
@@ -93,7 +93,7 @@ def chosen_options(options: Any) -> dict[str, object]:
 
 
 def pack(options: object) -> bytes:
-    """As they stand in a manifest: equal options are equal bytes."""
+    """Encode options for a manifest. Equal options give equal bytes."""
     return encode_record(options)
 
 

@@ -51,7 +51,7 @@ def test_a_unit_too_large_for_the_memory_is_rendered_in_parts(
     whole = renderer.render(Unit(2, 0, 2), shares.append, lambda: 99)
     assert shares[-1] == 1.0
     # given memory for a bucket and no more
-    monkeypatch.setattr("mesh.engines.builtin.frame._MOST_BYTES", 1)
+    monkeypatch.setattr("mesh.engines.builtin.frame._MAX_PIXEL_BYTES", 1)
     # when two are asked for
     first = renderer.render(Unit(2, 0, 2), shares.append, lambda: 99)
     rest = renderer.render(Unit(2, first.unit.stop, 2), lambda _: None, lambda: 99)

@@ -1,8 +1,8 @@
-"""What is worth knowing before a scene is rendered: where its frames, its framing or its lamps are not what its author
-saw in the program that exported it. Pure functions of what the file says and what is asked for.
+"""Notes for the submitter on how a scene's frames, framing or lights will differ from the program that exported it.
 
-What is said of Blender is what its own exporter does: it writes frame f at f / fps seconds, so that time begins at its
-frame 0, and by default lamps in lux and candela of 683 lumens a watt, while what shines keeps Blender's numbers.
+These are pure functions of the file's contents and the request. The notes about Blender describe its own exporter.
+That writes frame f at f / fps seconds, so time begins at Blender's frame 0. By default it converts lights to lux and
+candela at 683 lumens per watt, while emissive materials keep Blender's values.
 """
 
 from __future__ import annotations
@@ -14,14 +14,14 @@ from mesh.scenes.inspection import CameraInfo, ClipInfo, SceneInfo
 
 _BLENDER = "Khronos glTF Blender I/O"
 _RATES = (12, 15, 23.976, 24, 24.024, 25, 29.97, 30, 30.03, 48, 50, 59.94, 60, 60.06, 100, 120, 240)
-"""Frames a second that people animate at; those a little above a whole one are what Blender makes of NTSC's."""
+"""The usual frame rates. Those slightly above a whole number are what Blender makes of the NTSC rates."""
 _LUX, _CANDELA = 100.0, 2000.0
-"""From here on a sun or a lamp is none that people give in watts: suns have a few, and 25 kW are 2000 without units."""
-_NAMED = 5
+"""The intensities from which a sun or a lamp is too bright to be unitless. A sun has a few watts, and 25 kW give 2000."""
+_MAX_NAMED = 5
 
 
 def advice(info: SceneInfo, frames: Sequence[int], settings: RenderSettings) -> tuple[str, ...]:
-    """Sentences for whoever submits these frames, as continuations of "Note:"; none where all is as it seems."""
+    """Return the notes for a submission of these frames, as continuations of "Note:"."""
     playing = [clip for clip in info.clips if (clip.name == settings.clip if settings.clip else clip.plays)]
     found = [*_emptiness(info), *_clips(info.clips, settings)]
     if info.generator.startswith(_BLENDER):
@@ -57,8 +57,8 @@ def _clips(clips: Sequence[ClipInfo], settings: RenderSettings) -> list[str]:
 
 
 def _listed(names: Sequence[str]) -> str:
-    more = len(names) - _NAMED
-    return ", ".join(names[:_NAMED]) + (f" and {more} more" if more > 0 else "")
+    more = len(names) - _MAX_NAMED
+    return ", ".join(names[:_MAX_NAMED]) + (f" and {more} more" if more > 0 else "")
 
 
 def _blenders_frames(clips: Sequence[ClipInfo], frames: Sequence[int], settings: RenderSettings) -> list[str]:
@@ -87,8 +87,11 @@ def _blenders_frames(clips: Sequence[ClipInfo], frames: Sequence[int], settings:
 
 
 def _rate(step: float, asked: float) -> float:
-    """Frames a second that such a step stands for; those asked for where it is some of their frames, since Blender may
-    have been told to take every second one, or nothing that people animate at."""
+    """Infer the frame rate from the interval `step` between keyframes.
+
+    Return `asked` if the step is a whole number of its frames, because Blender may have sampled only every second
+    one, or if the step matches no usual rate.
+    """
     frames = step * asked
     if step == 0.0 or (round(frames) >= 1 and abs(frames - round(frames)) < 5e-4):
         return asked
@@ -96,8 +99,8 @@ def _rate(step: float, asked: float) -> float:
 
 
 def _framing(cameras: Sequence[CameraInfo], settings: RenderSettings) -> list[str]:
-    """A camera is as high as the picture, whatever its sensor: where the aspect differs, the sides do."""
-    camera = _taken(cameras, settings.camera)
+    """Note a picture whose aspect differs from the camera's. The vertical field of view is fixed, so the sides change."""
+    camera = _chosen_camera(cameras, settings.camera)
     if camera is None or camera.aspect is None:
         return []
     framed = camera.aspect * settings.height
@@ -110,14 +113,17 @@ def _framing(cameras: Sequence[CameraInfo], settings: RenderSettings) -> list[st
 
 
 def framed_size(cameras: Sequence[CameraInfo], name: str, usual: tuple[int, int]) -> tuple[int, int]:
-    """Width and height that show just what the camera called `name` frames, or the first one, as large as `usual`; that
-    itself where no camera says."""
-    camera = _taken(cameras, name)
+    """Return the size that shows exactly what the camera `name`, or else the first, frames. Its longer side is that
+    of `usual`.
+
+    Return `usual` if there is no such camera, or it has no aspect.
+    """
+    camera = _chosen_camera(cameras, name)
     return usual if camera is None or camera.aspect is None else _sides(camera.aspect, max(usual))
 
 
-def _taken(cameras: Sequence[CameraInfo], name: str) -> CameraInfo | None:
-    return next((one for one in cameras if not name or one.name == name), None)
+def _chosen_camera(cameras: Sequence[CameraInfo], name: str) -> CameraInfo | None:
+    return next((camera_info for camera_info in cameras if not name or camera_info.name == name), None)
 
 
 def _sides(aspect: float, longest: int) -> tuple[int, int]:

@@ -1,7 +1,7 @@
-"""The built-in path tracer with one scene open: what a session asks for pixels.
+"""The built-in path tracer with one open scene, from which a session requests pixels.
 
-Keeps the scene, its textures and trees, and the last frame's world; a new frame rebuilds only what moved.
-Threads share a frame strip by strip (`strips.py`); which thread takes which changes no pixel.
+It keeps the scene, its textures and trees, and the last frame's world, so a new frame rebuilds only what has moved.
+Threads share a frame strip by strip (`strips.py`). The pixels do not depend on which thread takes which strip.
 """
 
 from __future__ import annotations
@@ -47,25 +47,30 @@ from mesh.scenes import open_scene
 from mesh.scenes.description import SceneDescription, Snapshot
 from mesh.scenes.folder import scene_file
 
-_MOST_BYTES = 512 << 20
-"""Of pixels that are held at once. What is more of a unit is left to the scheduler, which has it rendered next: a frame
-of 16384 x 16384 pixels would be 15 GB."""
+_MAX_PIXEL_BYTES = 512 << 20
+"""The maximum bytes of pixels that are held at once. A whole frame of 16384 x 16384 pixels would take 15 GB.
+
+The rest of a larger unit goes back to the scheduler, which has it rendered next.
+"""
 
 
 @dataclass(frozen=True, slots=True)
 class Shot:
-    """One frame: its world at each moment of the shutter, and what its files say about it."""
+    """One frame: its world at each moment of the shutter interval, and the metadata for its files."""
 
     frame: int
     worlds: tuple[tuple[Moment, World], ...]
     facts: tuple[tuple[str, str], ...]
     names: tuple[Names, ...]
-    """At each moment: what has shrunk to nothing is no object then."""
+    """The names for each moment. They can differ, because an object that is scaled to zero is left out."""
 
 
 class BuiltinRenderer:
-    """Opens `entry` inside `scene_dir`. Raises MeshError where the scene or the settings are wrong, SceneTooLarge
-    or MemoryError where it does not fit here."""
+    """Opens `entry` inside `scene_dir`.
+
+    Raises MeshError if the scene or the settings are invalid, and SceneTooLarge or MemoryError if it does not fit
+    here.
+    """
 
     def __init__(
         self, scene_dir: Path, entry: str, settings: RenderSettings, frames: Sequence[int], threads: int
@@ -119,11 +124,11 @@ class BuiltinRenderer:
         settings = small(self.settings)
         frames = looked_at(self._scene.duration, settings)
         return common_exposure(
-            self._look(self._build(frame, settings, apart=True), settings) for frame in frames
+            self._metering_picture(self._build(frame, settings, apart=True), settings) for frame in frames
         )
 
-    def _look(self, shot: Shot, settings: RenderSettings) -> NDArray[np.float32]:
-        """A picture of a few samples, (height, width, 3)."""
+    def _metering_picture(self, shot: Shot, settings: RenderSettings) -> NDArray[np.float32]:
+        """Render a small picture for metering, (height, width, 3)."""
         columns = columns_of(())
         picture = np.zeros((settings.height, settings.width, len(columns)), np.float32)
 
@@ -181,17 +186,17 @@ class BuiltinRenderer:
         return Shot(frame, tuple(worlds), facts, tuple(named))
 
     def render(self, unit: Unit, progress: Callable[[float], None], limit: Callable[[], int]) -> Payload:
-        """The unit's pixels.
+        """Render a unit. `progress` is called in this thread with the finished share.
 
-        Buckets from `limit()` on are left out, and those that would be too much for the memory; that may leave an empty
-        unit. `progress` is told the finished share, from this thread.
+        Buckets from `limit()` on are left out, and so are those beyond the memory limit. The result may be an empty
+        unit.
         """
         shot = self.shot(unit.frame)
-        asked, unit = unit, self._that_fits(unit)
+        asked, unit = unit, self._part_that_fits(unit)
         strips = Strips(unit, self._grid, self.settings.samples, limit)
         buckets = {index: self._black(self._grid.rect(index)) for index in range(unit.start, unit.stop)}
 
-        def work(told: SimpleQueue[bool]) -> None:
+        def work(reports: SimpleQueue[bool]) -> None:
             """One thread's part."""
             bench = self._benches.get()
             try:
@@ -202,12 +207,12 @@ class BuiltinRenderer:
                     tally = self._sum(shot, part, bench)
                     resolve(tally, self._columns, bench, buckets[strip.bucket][rows, columns])
                     strips.put(strip)
-                    told.put(True)
+                    reports.put(True)
             finally:
                 self._benches.put(bench)
-                told.put(False)
+                reports.put(False)
 
-        self._have_all(work, lambda: progress(strips.progress * unit.size / asked.size))
+        self._run_in_all_threads(work, lambda: progress(strips.progress * unit.size / asked.size))
         done: list[NDArray[np.float32]] = []
         while len(done) < unit.size and strips.done(unit.start + len(done)):
             done.append(buckets[unit.start + len(done)])
@@ -227,31 +232,33 @@ class BuiltinRenderer:
         """Share rectangles among the threads. An exception ends its thread's part, and is raised when all have ended."""
         left, finished = iter(rects), count(1)
 
-        def work(told: SimpleQueue[bool]) -> None:
+        def work(reports: SimpleQueue[bool]) -> None:
             bench = self._benches.get()
             try:
                 for rect in left:
                     render(rect, bench)
-                    told.put(True)
+                    reports.put(True)
             finally:
                 self._benches.put(bench)
-                told.put(False)
+                reports.put(False)
 
-        self._have_all(work, lambda: progress(next(finished) / len(rects)))
+        self._run_in_all_threads(work, lambda: progress(next(finished) / len(rects)))
 
-    def _that_fits(self, unit: Unit) -> Unit:
-        """As much of a unit as is rendered at once, a bucket at least."""
+    def _part_that_fits(self, unit: Unit) -> Unit:
+        """Return the start of a unit that fits into `_MAX_PIXEL_BYTES`, but at least one bucket."""
         side = self.settings.bucket
-        most = max(1, _MOST_BYTES // (4 * side * side * len(self._columns)))
-        return Unit(unit.frame, unit.start, min(unit.stop, unit.start + most))
+        max_buckets = max(1, _MAX_PIXEL_BYTES // (4 * side * side * len(self._columns)))
+        return Unit(unit.frame, unit.start, min(unit.stop, unit.start + max_buckets))
 
-    def _have_all(self, work: Callable[[SimpleQueue[bool]], None], moved: Callable[[], None]) -> None:
-        """Has all threads work; calls `moved` here for each part that one of them tells of."""
-        told: SimpleQueue[bool] = SimpleQueue()
-        threads = [self._pool.submit(work, told) for _ in range(self.threads)]
+    def _run_in_all_threads(
+        self, work: Callable[[SimpleQueue[bool]], None], moved: Callable[[], None]
+    ) -> None:
+        """Run `work` in every thread. Call `moved` in this thread each time that one reports a finished part."""
+        reports: SimpleQueue[bool] = SimpleQueue()
+        threads = [self._pool.submit(work, reports) for _ in range(self.threads)]
         ended = 0
         while ended < len(threads):
-            if told.get():
+            if reports.get():
                 moved()
             else:
                 ended += 1
@@ -262,7 +269,7 @@ class BuiltinRenderer:
         return np.zeros((rect.height, rect.width, len(self._columns)), np.float32)
 
     def _sum(self, shot: Shot, rect: Rect, bench: Bench) -> Tally:
-        """What the samples of some pixels come to."""
+        """Trace all samples of a rectangle's pixels, and return their sums."""
         tally = make_tally(rect.width * rect.height, self._columns)
         for moment, world in shot.worlds:
             add_samples(

@@ -1,9 +1,9 @@
-"""The exposure that suits a whole job: found once for a scene, from small pictures of it.
+"""Meters one exposure for a whole job, from small renderings of its scene.
 
-An exposure for each frame would flicker, and one of the frames that happen to be written first would be another for everybody
-who collects. So renderers look at the scene themselves, midway through its animation whatever frames they are given, and where
-it is dark then, early and late as well. These pictures are exact like all others: every node finds the same number, and says it
-with each frame's pixels, where whoever writes files finds it.
+An exposure for each frame would flicker, and one from the frames that happen to be written first would differ between
+the machines that collect them. So each renderer meters the middle of the animation, whichever frames it was given. If
+that is dark, it also meters an early and a late frame. These pictures are exact like all others, so every node finds
+the same number. It is stored with each frame's pixels, for the process that writes the files.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ _SIDE = 32
 """Pixels of the longer side."""
 _SAMPLES = 64
 _PARTS = (1 / 2, 1 / 6, 5 / 6)
-"""Of the animation."""
+"""The fractions of the animation at which to meter, in order."""
 _LIT = 2.0
-"""Stops that a picture needs at most that is not dark. To look at others takes as long as to build their frames."""
+"""A picture that needs at most this many stops is not dark. Metering then ends, because each further frame must be built."""
 
 
 def small(settings: RenderSettings) -> RenderSettings:
-    """The same view, rendered within a moment."""
+    """Return settings for a small, quick rendering of the same view."""
     scale = _SIDE / max(settings.width, settings.height)
     return replace(
         settings,
@@ -41,13 +41,16 @@ def small(settings: RenderSettings) -> RenderSettings:
 
 
 def looked_at(duration: float, settings: RenderSettings) -> tuple[int, ...]:
-    """Frames that stand for an animation of so many seconds, or for a turntable; the first of a still."""
+    """Return the frames to meter for an animation of `duration` seconds or a turntable. A still has only its first."""
     length = max(duration * settings.fps, settings.turn)
     return tuple(dict.fromkeys(1 + int(length * part) for part in _PARTS))
 
 
 def common_exposure(pictures: Iterable[NDArray[np.float32]]) -> float | None:
-    """Stops that suit the first that is lit, or the brightest, so that none is white; None where all are black."""
+    """Return the stops for the first picture that is not dark, or else for the brightest, so that none is overexposed.
+
+    Return None if all are black.
+    """
     found: float | None = None
     for picture in pictures:
         stops = middle_grey(picture)

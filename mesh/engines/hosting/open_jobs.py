@@ -1,7 +1,7 @@
-"""The renderer processes of one host: which has a job's scene open, which ends for another, and how much memory each may have.
+"""Manages one host's renderer processes: which has which scene open, when one must end, and how much memory each gets.
 
-Jobs take turns: one process renders, another may stand by with its scene open, for jobs that change places often. All are forks
-of a process that has loaded their engine. A graphics card holds only one scene: see docs/design/cards.md.
+Jobs take turns. One process renders, and another may stand by with its scene open, for jobs that alternate often. All
+are forks of a process that has loaded their engine. A graphics card holds only one scene: see docs/design/cards.md.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from mesh.model.needs import CARD_KINDS, GPU
 from mesh.system import resources
 
 SERIES_SCENES = 8
-"""Versions of a scene that one process goes on from. Each stays unpacked until it ends, since it may still read any of them."""
+"""The maximum of earlier scene versions for one process. Each stays unpacked until it ends, since it may still read them."""
 
 
 @dataclass(eq=False, slots=True)
@@ -78,8 +78,10 @@ class OpenJob:
         return self.manifest == manifest and self.scene_dir == scene_dir
 
     def leads_to(self, manifest: Manifest, scene_dir: Path, place: tuple[str, bool, Grants]) -> bool:
-        """Whether its process may go on with that job. Never with an older one: two that take turns would open their scenes at
-        each turn."""
+        """Whether this process may continue with that job, which must be a newer one of the same series.
+
+        An older job never qualifies, because two jobs that alternate would then reopen their scenes at every turn.
+        """
         series = series_folder(manifest, scene_dir)
         return (
             series is not None
@@ -104,15 +106,15 @@ class OpenJobs:
         lane: int,
         held_beside: Callable[[], int],
     ) -> None:
-        """As `EngineHost`. `held_beside` tells the bytes of memory that renderers of other lanes have."""
+        """See `EngineHost`. `held_beside` returns the bytes of memory that the renderers of other lanes use."""
         self._spool, self._threads, self._environment = spool, threads, environment
         self._builds, self._lane, self._held_beside = builds, lane, held_beside
         self.jobs: list[OpenJob] = []
-        """That used last comes last."""
+        """The most recently used job is last."""
         self._starters: dict[tuple[str, Grants], Starter] = {}
         """By engine and grants, because a renderer inherits its starter's mounts and network."""
         self._to_run, self.new = trio.open_memory_channel[Renderer | Starter](math.inf)
-        """What comes out of `new` is for the host to run."""
+        """The host runs each renderer and starter that it receives from `new`."""
         self._early: tuple[OpenJob, Open] | None = None
         """The process that waits for an expected job, and the request that has set up its sandbox."""
         self._started = 0
@@ -136,8 +138,10 @@ class OpenJobs:
     def start_early(self, guess: Manifest, scene_dir: Path, submitter: NodeId) -> bool:
         """Return False if the series already has a process, another one waits, or there is no room."""
         series = series_folder(guess, scene_dir)
-        is_open = any(series == series_folder(one.manifest, one.scene_dir) for one in self.jobs)
-        if series is None or is_open or self._early or self._hold_much():
+        is_open = any(
+            series == series_folder(open_job.manifest, open_job.scene_dir) for open_job in self.jobs
+        )
+        if series is None or is_open or self._early or self._uses_half_the_memory():
             return False
         try:
             series.mkdir(parents=True, exist_ok=True)  # a sandbox rule needs an existing folder
@@ -168,20 +172,27 @@ class OpenJobs:
     def turn_to(
         self, manifest: Manifest, scene_dir: Path, submitter: NodeId | None, divisor: int = 1
     ) -> OpenJob:
-        """While none has units: the process that has the scene open, or an earlier one of its series, or else a new one. It may
-        have the memory that others leave, and these have half at most."""
-        for stale in [one for one in self.jobs if one.divisor != divisor and one.has(manifest, scene_dir)]:
+        """Return the process for a job: one that has its scene open, or an earlier scene of its series, or else a new one.
+
+        Call this only while no process has units. It may use the memory that the others leave. This host's other
+        processes are ended if all others together use more than half.
+        """
+        for stale in [
+            open_job
+            for open_job in self.jobs
+            if open_job.divisor != divisor and open_job.has(manifest, scene_dir)
+        ]:
             self.end(stale)
         if self.jobs and not self._early and self.jobs[-1].has(manifest, scene_dir):
-            return self.jobs[-1]  # as after most units: to look at memory, all processes are gone through
-        job = next((one for one in self.jobs if one.has(manifest, scene_dir)), None)
+            return self.jobs[-1]  # the usual case; it avoids measuring the memory of all processes
+        job = next((open_job for open_job in self.jobs if open_job.has(manifest, scene_dir)), None)
         build = build_of(self._builds, manifest)
         opening = self._opening(manifest, build, scene_dir, submitter, divisor)
         place = opening.place, opening.gpu, build.grants
         before = (
-            one
-            for one in self.jobs[::-1]
-            if one.divisor == divisor and one.leads_to(manifest, scene_dir, place)
+            open_job
+            for open_job in self.jobs[::-1]
+            if open_job.divisor == divisor and open_job.leads_to(manifest, scene_dir, place)
         )
         job = job or next(before, None)
         if job is not None:
@@ -190,7 +201,7 @@ class OpenJobs:
         self.end_early()
         for old in self.jobs[: len(self.jobs) + 1 - OPEN_JOBS]:
             self.end(old)
-        if self._hold_much():
+        if self._uses_half_the_memory():
             self.end_all()
         if job is None or not job.has(manifest, scene_dir):
             renderer = job.renderer if job else self._renderer_for(manifest.engine, build.grants)
@@ -223,8 +234,8 @@ class OpenJobs:
         return with_gpu_access(opening, build, submitter)
 
     def held(self) -> int:
-        """Bytes of memory that they have."""
-        return sum(one.renderer.held() for one in self.jobs)
+        """Return the bytes of memory that the jobs' processes use."""
+        return sum(open_job.renderer.held() for open_job in self.jobs)
 
     def gone(self, renderer: Renderer) -> None:
         if self._early and self._early[0].renderer is renderer:
@@ -232,17 +243,17 @@ class OpenJobs:
         self.jobs = [job for job in self.jobs if job.renderer is not renderer]
         self._share_memory()
 
-    def _hold_much(self) -> bool:
+    def _uses_half_the_memory(self) -> bool:
         return self.held() + self._held_beside() > self._memory() / 2
 
     def _share_memory(self) -> None:
         if self.jobs:
             *others, job = self.jobs
-            held = self._held_beside() + sum(one.renderer.held() for one in others)
+            held = self._held_beside() + sum(open_job.renderer.held() for open_job in others)
             job.renderer.may_have(min(self._memory() - held, self._memory() // self._renderers))
 
     def _renderer_for(self, engine: str, grants: Grants) -> Renderer:
-        """A process that has read nothing of anybody's job."""
+        """Create a fresh renderer process, which has not seen any job's data."""
         starter = self._starters.get((engine, grants))
         if starter is None or not starter.usable:
             if starter is not None:
@@ -259,7 +270,7 @@ class OpenJobs:
         return self._spool / f"{of}-{self._started}"
 
     def end(self, job: OpenJob) -> None:
-        """Its host hears of it when the process is gone."""
+        """End a job's process. The host is notified once it has exited."""
         if job in self.jobs:
             self.jobs.remove(job)
         job.renderer.end()

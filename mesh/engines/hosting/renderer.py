@@ -1,4 +1,4 @@
-"""One renderer process, for one job or series: what is said to it, what it answers, and its last words; killed at the latest with its node."""
+"""One renderer process for a job or series, with its messages and the end of its log. It never outlives its node."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ from mesh.wire.base import Message
 from mesh.wire.codec import BadMessage
 
 _LAST_SECONDS = 0.5
-"""Within these a process that says no more is to end by itself, and tell how."""
+"""How long a process gets to exit by itself after its output has ended, so that its own exit status is known."""
 
 LOG_BYTES = 32 << 10
 
@@ -33,7 +33,9 @@ class Renderer:
     """All methods belong to the trio thread."""
 
     def __init__(self, folder: Path, starter: Starter, memory_limit: int = 0) -> None:
-        """It works in `folder`, which is removed with it. It takes a `memory_limit` other than 0 for the machine's memory."""
+        """The process works in `folder`, which is removed with it. It treats a nonzero `memory_limit` as the
+        machine's memory.
+        """
         self._memory_limit = memory_limit
         self._folder = folder
         self._starter = starter
@@ -51,7 +53,7 @@ class Renderer:
 
     @property
     def pid(self) -> int | None:
-        """None unless it runs."""
+        """The process id, or None if it is not running."""
         return None if self._process is None else self._process.pid
 
     @property
@@ -67,13 +69,13 @@ class Renderer:
         return ProcessorUse(total, own=sum(times[0][:2]) if times else 0.0, runs_program=len(times) > 1)
 
     def held(self) -> int:
-        """Bytes of memory that it has, with the processes that it started."""
-        return sum(self._of_family(lambda one: one.memory_info().rss))
+        """Return the bytes of memory that it and its descendants use."""
+        return sum(self._of_family(lambda process: process.memory_info().rss))
 
     def may_have(self, memory: int) -> None:
-        """Allocations beyond so many bytes fail from now on."""
+        """Limit its memory, so that allocations beyond `memory` bytes fail from now on."""
         self._memory = memory
-        self._of_family(lambda one: resources.limit_memory(memory, one.pid))
+        self._of_family(lambda process: resources.limit_memory(memory, process.pid))
 
     def family(self) -> list[psutil.Process]:
         """Return its process, and those that it has started."""
@@ -85,27 +87,29 @@ class Renderer:
         return family
 
     def _of_family(self, ask: Callable[[psutil.Process], Answer]) -> list[Answer]:
-        """A process that ends meanwhile is left out."""
+        """Call `ask` for the process and each descendant. One that exits in the meantime is left out."""
         answers = []
-        for one in self.family():
+        for process in self.family():
             with suppress(psutil.Error, OSError):
-                answers.append(ask(one))
+                answers.append(ask(process))
         return answers
 
     def say(self, message: Message) -> None:
-        """Sent as soon as the pipe takes it; lost where the process ends before."""
+        """Queue a message. It is sent as soon as the pipe accepts it, and is lost if the process ends first."""
         self._outgoing.append(frame(message))
         self._wake.set()
 
     async def run(self, hear: Callable[[Sequence[Message]], None]) -> None:
-        """From its start to its end: it may end by itself, by `end`, or because `hear` raises BadMessage. `hear` is told what it
-        answers, those that come together together."""
+        """Run the process until it exits, `end` is called, or `hear` raises BadMessage.
+
+        `hear` receives its messages. Those that arrive together come in one call.
+        """
         try:
             with self._ending:
                 self._folder.mkdir(parents=True, exist_ok=True)
                 self._process = await self._starter.start(self._folder)
                 if self._memory_limit:
-                    self._of_family(lambda one: resources.cap_memory(self._memory_limit, one.pid))
+                    self._of_family(lambda process: resources.cap_memory(self._memory_limit, process.pid))
                 self.may_have(self._memory)
                 await self._serve(self._process, hear)
         except OSError as error:
@@ -143,19 +147,21 @@ class Renderer:
                 self.fate = describe_exit(process.returncode or 0)
 
     # --- files ----------------------------------------------------------------------------------------
-    # It may have put anything in their places: a link would have the node read, or write, what the renderer may not.
+    # The renderer may have put anything at these paths. A link would make the node read or write what the renderer may not.
 
     def give(self, file: Path) -> str | None:
-        """Has it find a file in its folder, under the name that is returned; None where it left something else there."""
+        """Link a file into the renderer's folder, and return its name there. Return None if that fails, as when the
+        name is taken.
+        """
         try:
-            self._folder.mkdir(parents=True, exist_ok=True)  # before its process has begun
+            self._folder.mkdir(parents=True, exist_ok=True)  # its process may not have started yet
             (self._folder / file.name).hardlink_to(file)
         except OSError:
             return None
         return file.name
 
     def take(self, name: str, target: Path) -> Path | None:
-        """Moves a file that it has written out of its reach; None where there is none, or something else."""
+        """Move a file that the renderer wrote out of its reach. Return None if it is missing, or is not a regular file."""
         try:
             files.replace(self._folder / name, target)
             if stat.S_ISREG(target.lstat().st_mode):

@@ -25,11 +25,11 @@ if TYPE_CHECKING:
     from mesh.system.interface import RendererProcess
 
 _NICENESS = 10
-"""Of a machine that is in use people are to notice nothing; nor do the node's probes wait."""
+"""Renderers run at low priority, so that they delay neither the machine's user nor the node's probes."""
 
 
 class Forked:
-    """A renderer process, for whoever talks to it."""
+    """The pipes and the state of a renderer process."""
 
     def __init__(self, stdin: int, stdout: int, stderr: int) -> None:
         self.stdin, self.stdout, self.stderr = map(pipes.stream, (stdin, stdout, stderr))
@@ -37,11 +37,11 @@ class Forked:
         self.process: RendererProcess | None = None
         """Set if it was started directly. Holding it keeps its process id from being reused."""
         self.returncode: int | None = None
-        """None while it runs, and where nobody can tell."""
+        """None while it runs, or if its exit status is unknown."""
         self.begun, self.ended = trio.Event(), trio.Event()
 
     def close(self) -> None:
-        """It ends, having heard of no job."""
+        """Close the pipes, so that the process exits without having received a job."""
         for stream in (self.stdin, self.stdout, self.stderr):
             pipes.close(stream)
 
@@ -61,27 +61,27 @@ class Starter:
         self._engine = engine
         self._folder = folder
         self._environment = environment
-        self._life = trio.CancelScope(shield=True)
-        self._wanted, self._there = trio.Event(), trio.Event()
+        self._cancel_scope = trio.CancelScope(shield=True)
+        self._wanted, self._ready = trio.Event(), trio.Event()
         self._control: socket.socket | None = None
         self._process: trio.Process | None = None
         self._asked: deque[Forked] = deque()
         self._running: dict[int, Forked] = {}
-        self._needless = False
+        self._is_ending = False
         self._wrapping = wrapping(engine, folder.parent, environment)
         self.fate = ""
-        """How it ended, as the end of a sentence. There are no more renderers then."""
+        """How the starter ended, as the end of a sentence. Once this is set, it starts no more renderers."""
 
     @property
     def usable(self) -> bool:
-        """Not once it has ended, or somebody has removed the only folder that bubblewrap lets it write to."""
+        """False once it has ended, or if the only folder that bubblewrap lets it write to was removed."""
         return not self.fate and (self._process is None or self._folder.exists())
 
     async def start(self, folder: Path) -> Forked:
         """A new renderer, which works in `folder`. Raises OSError."""
         if forking is not None:
             self._wanted.set()
-            await self._there.wait()
+            await self._ready.wait()
         read, write = zip(os.pipe(), os.pipe(), os.pipe(), strict=True)
         forked = Forked(write[0], read[1], read[2])
         theirs = [read[0], write[1], write[2]]
@@ -121,24 +121,28 @@ class Starter:
         trio.lowlevel.spawn_system_task(wait)
 
     def worked(self) -> float:
-        """Seconds of processors that it has used itself."""
+        """Return the processor seconds that the starter itself has used."""
         if self._process is not None:
             with suppress(psutil.Error):
                 started = psutil.Process(self._process.pid)
                 return sum(
-                    sum(one.cpu_times()[:2]) for one in (started.children() if self._wrapping else [started])
+                    sum(child.cpu_times()[:2])
+                    for child in (started.children() if self._wrapping else [started])
                 )
         return 0.0
 
     def end(self) -> None:
-        """As soon as the last of its renderers has ended."""
-        self._needless = True
+        """End the starter as soon as its last renderer has ended."""
+        self._is_ending = True
         if not self._running:
-            self._life.cancel()
+            self._cancel_scope.cancel()
 
     async def run(self) -> None:
-        """From when the first renderer is wanted until `end`, whoever cancels this: somebody has to tell how renderers ended."""
-        with self._life:
+        """Run the starter from the first request for a renderer until `end`.
+
+        Cancelling the caller does not stop it, because only the starter can report how its renderers exited.
+        """
+        with self._cancel_scope:
             await self._wanted.wait()
             with ExitStack() as resources:
                 try:
@@ -146,14 +150,14 @@ class Starter:
                     control = resources.enter_context(trio.socket.from_stdlib_socket(ours))
                     self._process = await self._launched(theirs)
                     self._control = ours
-                    self._there.set()
+                    self._ready.set()
                     await self._listen(control)
                 except OSError as error:
                     self.fate = f"could not be started: {error.strerror}"
                 finally:
                     self._control = None
                     self.fate = self.fate or "is gone"
-                    await self._bury()
+                    await self._clean_up()
 
     async def _launched(self, control: socket.socket) -> trio.Process:
         """Raises OSError."""
@@ -176,19 +180,19 @@ class Starter:
                         forked = self._running.pop(pid)
                         forked.returncode = status
                         forked.ended.set()
-            if self._needless:
+            if self._is_ending:
                 self.end()
 
-    async def _bury(self) -> None:
+    async def _clean_up(self) -> None:
         with trio.CancelScope(shield=True):
             if self._process is not None:
                 with suppress(ProcessLookupError):
                     processes.kill_group(self._process.pid)
                 status = await self._process.wait()
-                # bubblewrap tells of a signal as shells do.
+                # bubblewrap reports a signal as 128 plus its number, as shells do.
                 self.fate = describe_exit(128 - status if self._wrapping and status > 128 else status)
             await trio.to_thread.run_sync(files.remove_tree, self._folder)
-        self._there.set()
+        self._ready.set()
         for forked in (*self._asked, *self._running.values()):
             forked.begun.set()
             forked.ended.set()
