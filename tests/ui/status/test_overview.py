@@ -49,20 +49,20 @@ def test_a_small_farm_in_trouble():
     assert view.press(TAB).lines == [
         " mesh  studio-mesh  ·  2 machines  ·  1 dead  ·  2 threads",
         "─ Machines ─ 2 ─ 1 in trouble ".ljust(79, "─"),
-        "   machine   site     load  frames  progress      rendering",
-        " ✗ relay     berlin              0                dead, last seen 2:20 ago",
-        " ● ada here  paris    90 %      11  ━━━╸──  57 %  still-life · frame 12",
+        "   machine   site    progress      problem            rendering",
+        " ✗ relay     berlin                Stopped answering  dead, last seen 2:20 ago",
+        " ● ada here  paris   ━━━╸──  57 %                     still-life · frame 12",
         "─ Jobs ─ 2 ─ 1 in trouble ".ljust(79, "─"),
         " job        name        state             done  rendered  problem          left",
         "›1155-8486  helmet      failed   ━━━━──   62 %       5/8  3 frames failed  1:35",
         " 1bc4-a87f  still-life  running  ━━━───   45 %     11/24                   1:35",
-        "─ Notes ".ljust(79, "─"),
+        "─ Notes ─ 1 did not fit. Press P to read all problems. ".ljust(79, "─"),
         " • [needs you] helmet: 3 frames failed; grace could not render frame 12: the",
         "   renderer exited with status 1: Error: cannot open the texture wood.png",
         "     try again with: mesh retry 1155-8486",
         "     see why with: mesh logs 1155-8486",
         "",
-        " Enter open  l log  x fix  r retry  / filter  S sites  E events  ? keys  q quit",
+        " Enter open  l log  x fix  r retry  / filter  F film  S sites  ? keys  q quit",
     ]
 
 
@@ -116,7 +116,8 @@ def test_an_event_is_shown_to_its_end_or_not_at_all():
 )
 def test_a_machine_in_trouble_comes_first(changes):
     view = View(nodes=(*machines(500), node_status("zeno", **changes)))
-    assert "zeno" in view.lines[3] and "1 in trouble" in view.lines[1]
+    heading = next(at for at, line in enumerate(view.lines) if line.startswith("─ Machines"))
+    assert "zeno" in view.lines[heading + 2] and "1 in trouble" in view.lines[heading]
 
 
 @pytest.mark.parametrize(
@@ -263,9 +264,9 @@ def test_the_row_of_a_job_in_trouble_says_why(changes, label):
 @pytest.mark.parametrize(
     ("changes", "label"),
     [
-        ({"distrusted": ("it sent incorrect results",)}, "banned"),
-        ({"key_trouble": "its certificate expires"}, "keys"),
-        ({"preparing": NO_DISK_SPACE}, "disk full"),
+        ({"distrusted": ("it sent incorrect results",)}, "Banned"),
+        ({"key_trouble": "its certificate expires"}, "Certificate or key"),
+        ({"preparing": NO_DISK_SPACE}, "Disk full"),
     ],
 )
 def test_the_row_of_a_machine_in_trouble_says_why(changes, label):
