@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import AsyncGenerator, AsyncIterator
+from contextlib import aclosing
 
 import trio
 
@@ -100,10 +101,11 @@ class Payloads:
                 )
             if reason is not None and result is not None:
                 raise self._unavailable(view, result, others, reason)
-            async for chunk in self._node.disk.read_blob(root):
-                begun = True
-                leases.renew(root)
-                yield chunk
+            async with aclosing(self._node.disk.read_blob(root)) as chunks:
+                async for chunk in chunks:
+                    begun = True
+                    leases.renew(root)
+                    yield chunk
         except (BlockAbsent, BlockCorrupt) as error:
             if begun:
                 raise
