@@ -8,7 +8,7 @@ from __future__ import annotations
 import logging
 import os
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from contextlib import nullcontext
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -20,11 +20,12 @@ from mesh.api.convert import to_json
 from mesh.api.terms import JobTerms
 from mesh.config.paths import with_home
 from mesh.errors import ExitCode, MeshError
-from mesh.model.frames import parse_frames
+from mesh.model.frames import format_frames, parse_frames
 from mesh.model.problems.actions import job_command
 from mesh.model.status import ENDED, JobState, JobStatus
 
 if TYPE_CHECKING:
+    from mesh.engines.protocol import Existing
     from mesh.jobs.spec.job_spec import JobSpec
 
 __all__ = ["CHUNK", "Client", "NodeConnection", "T"]  # the names that released versions defined here
@@ -119,9 +120,39 @@ class Client(ApiClient):
 
         Raises OutputExists or DestinationBusy unless `overwrite` is set, JobIncomplete if the job fails or is cancelled, and
         FramesTaken if another job takes the files over meanwhile. Logs a warning if the job is outdated.
+
+        A shot's name means the whole shot. If it lacks frames, ShotIncomplete is raised before any is written.
         """
-        from mesh.engines.output.writer_client import WriterClient
         from mesh.engines.protocol import Existing
+        from mesh.jobs.results.outputs import frames_to_write, parse_output
+        from mesh.jobs.shots.copying import copy_frames, plan_copies
+        from mesh.jobs.shots.whole import named_frames
+        from mesh.model.look import Look
+
+        output, existing = with_home(os.fspath(output)), Existing.OVERWRITE if overwrite else Existing.REFUSE
+        shot = named_frames(self, job)
+        if shot is None:
+            written = self._collect_job(job, str(output), existing)
+        elif shot.only_job:
+            written = self._collect_job(
+                shot.only_job.id, str(output), existing, shot.frames, len(shot.frames)
+            )
+        else:
+            shot.check_complete()
+            pattern = parse_output(str(output), shot.name, (), len(shot.frames), shot.renderer_files)
+            frames_to_write(pattern, shot.frames, existing)
+            copies = plan_copies(shot, pattern, Look(), existing)
+            written = {frame: [target for _, target in pairs] for frame, pairs in copies.items()}
+            list(copy_frames(self, shot, copies, pattern, existing))
+            for take, frames in shot.frames_by_job(shot.frames).items():
+                written |= self._collect_job(take.id, str(output), existing, frames, len(shot.frames))
+        return [path for frame in sorted(written) for path in written[frame]]
+
+    def _collect_job(
+        self, job: str, output: str, existing: Existing, chosen: Sequence[int] = (), total: int = 0
+    ) -> dict[int, list[Path]]:
+        """`chosen` are the job's share of a shot of `total` frames. The default is the whole job."""
+        from mesh.engines.output.writer_client import WriterClient
         from mesh.jobs.results.client_delivery import ClientDelivery, is_destination
         from mesh.jobs.results.collection import Collector, FrameWritten
         from mesh.jobs.results.destination import check_spares_originals, destination_of
@@ -129,24 +160,24 @@ class Client(ApiClient):
         from mesh.jobs.results.recipes import Records
         from mesh.model.look import Look
 
-        output = with_home(os.fspath(output))
         while (page := self.results(job, 0)).picture is None and page.status.state not in ENDED:
             time.sleep(_POLL_SECONDS)  # it waits for its files
         status = self.job(page.status.job).status  # with its destination
-        existing = Existing.OVERWRITE if overwrite else Existing.REFUSE
+        chosen = chosen or parse_frames(status.frames)
+        selection = "" if len(chosen) == status.frames_total else format_frames(chosen)
         files = page.picture.files if page.picture else ()
-        pattern = parse_output(str(output), status.name, (), status.frames_total, files)
-        check_spares_originals(Records(self.paths).recipe(status.job), pattern, parse_frames(status.frames))
-        frames = frames_to_write(pattern, parse_frames(status.frames), existing)
+        pattern = parse_output(output, status.name, (), total or status.frames_total, files)
+        check_spares_originals(Records(self.paths).recipe(status.job), pattern, chosen)
+        frames = frames_to_write(pattern, chosen, existing)
         with work_folder(pattern) as work, WriterClient() as writer:
             collector = Collector(self, writer, status.job, frames, pattern, work, existing=existing)
-            place = destination_of(str(output), (), Look(), existing)
+            place = destination_of(output, (), Look(), existing, selection)
             delivery = ClientDelivery(collector, place, is_copy=not is_destination(status, pattern))
             written = {one.frame: one.files for one in delivery.run() if isinstance(one, FrameWritten)}
         if taken := delivery.taken():
             raise taken
         status = self.job(status.job).status
-        if status.state is not JobState.DONE:
+        if status.state is not JobState.DONE and not (selection and len(written) == len(chosen)):
             raise JobIncomplete(
                 name=status.name,
                 state=status.state,
@@ -157,4 +188,4 @@ class Client(ApiClient):
             )
         if status.outdated:
             logger.warning("%s is outdated: %s", status.name, status.outdated)
-        return [Path(path) for frame in sorted(written) for path, _ in written[frame]]
+        return {frame: [Path(path) for path, _ in files] for frame, files in written.items()}

@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import time
-from collections.abc import AsyncIterator, Container
+from collections.abc import AsyncIterator, Container, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -27,10 +28,12 @@ from mesh.api.bodies.core import (
 from mesh.api.bodies.edits import RequestEdits
 from mesh.api.bodies.plans import InboxOutcome, ShotPlan
 from mesh.api.bodies.uploads import UploadPurpose
-from mesh.api.terms import JobChange
+from mesh.api.terms import JobChange, JobTerms
 from mesh.config.extension import builds_folder
 from mesh.engines.registry import engine
+from mesh.errors import MeshError
 from mesh.identity.roles import Right
+from mesh.jobs.shots.history import ShotHistory
 from mesh.model.expected import ExpectedJob
 from mesh.model.features import SUPPORTED, feature_names
 from mesh.model.frames import format_frames
@@ -66,6 +69,7 @@ from mesh.services.jobs import actions
 from mesh.services.jobs.added_dependencies import check_added_dependencies
 from mesh.services.jobs.finding import find_job, find_member, find_node
 from mesh.services.jobs.history import attempt_list, result_page
+from mesh.services.jobs.named_shots import NamedShots
 from mesh.services.jobs.opening import Opening
 from mesh.services.jobs.operations import NodeJobOperations
 from mesh.services.jobs.request_host import NodeJobs
@@ -97,6 +101,7 @@ from mesh.services.web.service import WebService
 from mesh.system import resources
 
 if TYPE_CHECKING:
+    from mesh.services.exports.shot_frames import ShotFrames
     from mesh.services.web.site import WebSite
 
 FRAMES_PAGE = 3000
@@ -137,6 +142,7 @@ class NodeService:
         self.monitoring.journal.read_thumbnail = self.previews.thumbnail
         self.shots = ShotService(node.paths, self.status)
         self.shot_rows: ShotRows = ShotRows(node, self._job_status)
+        self._named_shots = NamedShots(node, self.requests, self._job_status)
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.watched_folders = WatchedFolders(node.revision.bump)
@@ -210,6 +216,15 @@ class NodeService:
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
         return find_node(self._node, text)
 
+    async def shots_named(self, text: str) -> Sequence[ShotHistory]:
+        return await self._named_shots.load(text)
+
+    async def shot_frames(self) -> ShotFrames:
+        await load_module("mesh.services.exports.shot_frames")
+        from mesh.services.exports.shot_frames import ShotFrames
+
+        return ShotFrames(self._node, self, self.previews)
+
     def find_job(
         self,
         text: str,
@@ -218,6 +233,7 @@ class NodeService:
         newest: bool = False,
         frames: str = "",
         unfinished: bool = False,
+        shots: Sequence[ShotHistory] = (),
     ) -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob."""
         return find_job(
@@ -228,6 +244,7 @@ class NodeService:
             newest=newest,
             frames=frames,
             unfinished=unfinished,
+            shots=shots,
         )
 
     def _new_steering(self, *, reading: bool) -> Steering:
@@ -244,6 +261,19 @@ class NodeService:
         except NotBegun as error:
             raise NothingToFollow(name=error.details["name"]) from error
         return job
+
+    async def _after_ids(self, after: Sequence[str], *, reading: bool) -> tuple[str, ...]:
+        """Replace the names of this machine's shots with IDs. `Steering` cannot wait for their histories, and resolves the rest."""
+        found = []
+        for text in after:
+            if shots := await self.shots_named(text):
+                with suppress(MeshError):  # `Steering` reports it, together with the other mistakes
+                    text = self.find_job(text, reading=reading, newest=True, frames="all", shots=shots).hex()  # noqa: PLW2901
+            found.append(text)
+        return tuple(found)
+
+    async def _with_after_ids(self, terms: JobTerms) -> JobTerms:
+        return replace(terms, after=await self._after_ids(terms.after, reading=True))
 
     def job(self, job: JobId) -> JobDetail:
         job = self.requests.dependencies.target(job)  # a request may have started during a command
@@ -351,9 +381,9 @@ class NodeService:
 
     # --- acting ---------------------------------------------------------------------------------------
 
-    def check(self, request: CheckRequest) -> None:
+    async def check(self, request: CheckRequest) -> None:
         """Raises what `Steering.policy` raises."""
-        self._opening.check(request)
+        self._opening.check(replace(request, terms=await self._with_after_ids(request.terms)))
 
     def expect(self, job: ExpectedJob) -> None:
         """Raises MayNotSubmit."""
@@ -369,6 +399,7 @@ class NodeService:
         """Open a job whose files are stored here. Raises MayNotSubmit, BadTree, DiskFull, and what
         `Steering.policy` raises."""
         self._check_may_submit()
+        request = replace(request, terms=await self._with_after_ids(request.terms))
         now_ms = time.time_ns() // 1_000_000
         if request.terms.attempt:
             job = await self._opening.open_attempt(request, self.requests, now_ms)
@@ -382,7 +413,8 @@ class NodeService:
         engine(request.engine)
         if request.terms.destination is not None:
             check_destination(request.terms.destination)
-        after = tuple(self.find_job(text, reading=True, frames="all").hex() for text in request.terms.after)
+        names = await self._after_ids(request.terms.after, reading=True)
+        after = tuple(self.find_job(text, reading=True, frames="all").hex() for text in names)
         self._steering.policy(replace(request.terms, after=()))
         kept = replace(
             request,
@@ -412,6 +444,8 @@ class NodeService:
 
     async def change(self, job: JobId, change: JobChange) -> None:
         """Raises NotYourJob, JobHasEnded where it is too late, and what `Steering.edits` raises."""
+        if change.after:
+            change = replace(change, after=await self._after_ids(change.after, reading=False))
         if request := self.requests.listed(job):
             if await self.requests.edit(job, RequestEdits(self._checked_change(request, change)), "change"):
                 return

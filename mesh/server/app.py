@@ -135,6 +135,7 @@ def _bind(route: Route, service: MeshService) -> StarletteRoute:
         query = {one.name: _query_value(one, request.query_params.get(one.name)) for one in route.query}
         body = await _body_of(request, route)
         call = Call(service, _path_of(request), query, body, visitor, request.headers, route.method == "GET")
+        call = await call.with_shots(route.path)
         if visitor is not None:
             check_call(route, call, visitor)
         answer = await route.handler(call)

@@ -91,6 +91,8 @@ def _check_packed_job(call: Call, visitor: Visitor) -> None:
 
 
 def _own_jobs(jobs: Iterable[str], call: Call, visitor: Visitor) -> None:
-    found = (call.service.find_job(text, reading=True) for text in jobs)  # the handler takes this job or none
+    found = (
+        call.service.find_job(text, reading=True, shots=call.shots) for text in jobs
+    )  # the handler takes this job or none
     if visitor.is_below_admin_node and not all(map(visitor.is_own_job, found)):
         visitor.require_role(WebRole.ADMIN, "manage jobs that other machines submitted")

@@ -8,9 +8,12 @@ from __future__ import annotations
 
 import os
 import sys
-from collections.abc import AsyncIterator, Mapping
-from dataclasses import field
+from collections.abc import AsyncIterator, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import field, replace
 from typing import Any
+
+import trio
 
 import mesh
 from mesh.api.bodies.core import (
@@ -38,12 +41,17 @@ from mesh.api.bodies.core import (
 from mesh.api.bodies.plans import InboxOutcome, ShotPlan
 from mesh.api.choosing import JobChoice, choose
 from mesh.config.extension import runtime_name
+from mesh.jobs.shots.history import ShotHistory
+from mesh.jobs.shots.naming import only_shot, takes_to_retry
+from mesh.jobs.shots.status import status_of
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.status import JobStatus, MeshStatus, NodeStatus
+from mesh.node.errors import AmbiguousJob, JobWasDeleted, UnknownJob
 from mesh.server.legacy_answers import with_frames, with_settings
 from mesh.server.service import MeshService
+from mesh.services.shots.service import for_visitor
 from mesh.services.web.visitor import Visitor
 
 
@@ -62,15 +70,48 @@ class Call:
     reading: bool = False
     """Whether the request changes nothing."""
 
+    word: str = ""
+    """The name or ID of the job that the request is about, if any."""
+    shots: Sequence[ShotHistory] = ()
+    """This machine's shots of that name."""
+
+    async def with_shots(self, route_path: str) -> Call:
+        """They are loaded once, so that the check of a visitor's rights and the handler find the same job."""
+        if route_path.startswith("/v1/jobs/{id}"):
+            return await self.about(self.path["id"])
+        return await self.about(self.query["job"]) if self.query.get("job") else self
+
+    async def about(self, word: str) -> Call:
+        return replace(self, word=word, shots=await self.service.shots_named(word))
+
     def job(self, *, newest: bool = False, frames: str = "", unfinished: bool = False) -> JobId:
         """Return the job that the path or the query names. Raises UnknownJob, AmbiguousJob."""
         return self.service.find_job(
-            self.path.get("id") or self.query["job"],
+            self.word or self.path.get("id") or self.query["job"],
             reading=self.reading,
             newest=newest,
             frames=frames,
             unfinished=unfinished,
+            shots=self.shots,
         )
+
+    def shot_of(self, job: JobId) -> ShotHistory | None:
+        return next((shot for shot in self.shots if shot.version_of(job.hex())), None)
+
+    def whole_shot(self) -> ShotHistory | None:
+        """The shot whose frames the name stands for. None if it means one job or request. Raises UnknownJob, AmbiguousJob."""
+        if not self.shots:
+            return None
+        reader = replace(self, reading=True)
+        try:
+            job = reader.job()
+        except (UnknownJob, JobWasDeleted):
+            return only_shot(self.shots, may_name_folders=self.visitor is None)
+        with suppress(AmbiguousJob):  # its frames are spread over several jobs
+            job = reader.job(frames="all")
+        shot = self.shot_of(job)
+        version = shot.version_of(job.hex()) if shot else None
+        return shot if shot and shot.current and version and not version.is_request else None
 
 
 async def program(call: Call) -> ProgramInfo:
@@ -111,8 +152,13 @@ async def job(call: Call) -> JobDetail:
         reading=not call.query["changing"],
         newest=bool(call.query["newest"]),
         unfinished=bool(call.query["unfinished"]),
+        shots=call.shots,
     )
-    return await with_frames(call.service, found) if call.query["frames"] else call.service.job(found)
+    detail = await with_frames(call.service, found) if call.query["frames"] else call.service.job(found)
+    if (history := call.shot_of(found)) is None:
+        return detail
+    shot = await trio.to_thread.run_sync(status_of, history)
+    return replace(detail, shot=for_visitor(shot) if call.visitor else shot)
 
 
 async def frames(call: Call) -> FramePage:
@@ -165,7 +211,7 @@ async def frame_file(call: Call) -> AsyncIterator[bytes]:
 
 
 async def check(call: Call) -> Nothing:
-    call.service.check(call.body)
+    await call.service.check(call.body)
     return Nothing()
 
 
@@ -193,8 +239,12 @@ async def update_outcome(call: Call) -> ShotPlan:
 async def act(call: Call) -> JobStatus:
     action = JobAction(call.path["action"])
     job = call.job(newest=action is not JobAction.CANCEL, unfinished=action is JobAction.CANCEL)
-    await call.service.act(job, action)
-    return call.service.job(job).status
+    jobs = [job]
+    if action is JobAction.RETRY and (shot := call.shot_of(job)):
+        jobs = [JobId(bytes.fromhex(take.id)) for take in takes_to_retry(shot)]
+    for job in jobs:
+        await call.service.act(job, action)
+    return call.service.job(jobs[-1]).status
 
 
 async def change(call: Call) -> JobStatus:

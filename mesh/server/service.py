@@ -6,7 +6,7 @@ them into HTTP statuses with the sentence in the body, and the client turns them
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Collection
+from collections.abc import AsyncIterator, Collection, Sequence
 from typing import TYPE_CHECKING, Protocol
 
 from mesh.api.bodies.core import (
@@ -48,9 +48,11 @@ from mesh.services.previews.interface import Previews
 from mesh.services.stills.interface import Stills
 
 if TYPE_CHECKING:
+    from mesh.jobs.shots.history import ShotHistory
     from mesh.node.rendering.permission import OwnersPermission
     from mesh.services.exports.packages import ShotPackages
     from mesh.services.exports.service import Exports
+    from mesh.services.exports.shot_frames import ShotFrames
     from mesh.services.internet import InternetAccess
     from mesh.services.pools import Pools
     from mesh.services.problems.collector import ProblemCollector
@@ -163,6 +165,12 @@ class MeshService(Farm, Protocol):
         """By name, short id or hex prefix. Raises UnknownNode, AmbiguousNode."""
         ...
 
+    async def shots_named(self, text: str) -> Sequence[ShotHistory]:
+        """The histories of this machine's shots that a word names. An ID names none."""
+        ...
+
+    async def shot_frames(self) -> ShotFrames: ...
+
     def find_job(
         self,
         text: str,
@@ -171,12 +179,13 @@ class MeshService(Farm, Protocol):
         newest: bool = False,
         frames: str = "",
         unfinished: bool = False,
+        shots: Sequence[ShotHistory] = (),
     ) -> JobId:
         """By short id, hex prefix or exact name. Raises UnknownJob, AmbiguousJob.
 
         If the request is only `reading`, a name wins over the start of another job's id. Then, and with `newest`,
         it means the newest version of its shot. That version must have the `frames` that the request uses: a frame set, or `all`.
-        With `unfinished`, a name means the only version of its shot that has not ended.
+        With `unfinished`, a name means the only version of its shot that has not ended. `shots` are those of `shots_named`.
         """
         ...
 

@@ -46,7 +46,7 @@ class Farm(Protocol):
         it is not here after so many `seconds`."""
         ...
 
-    def check(self, request: CheckRequest) -> None:
+    async def check(self, request: CheckRequest) -> None:
         """Raises all that would keep such a job from being submitted, beside its files."""
         ...
 

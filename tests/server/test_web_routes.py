@@ -29,7 +29,7 @@ def check_submit(allowed=(), **changes):
     route = next(route for route in ROUTES if route.operation == "submit")
     visitor = Visitor("link", "", WebRole.ARTIST, b"n" * 32, WebRole.ADMIN, allowed, OWN_JOB.__eq__)
     call = Call(
-        SimpleNamespace(find_job=lambda text, reading: bytes.fromhex(text)),
+        SimpleNamespace(find_job=lambda text, reading, shots: bytes.fromhex(text)),
         {},
         {},
         replace(REQUEST, **changes),

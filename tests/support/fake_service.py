@@ -173,6 +173,9 @@ class FakeService:
                 return NodeId(bytes.fromhex(node.node))
         raise UnknownNode(text=text)
 
+    async def shots_named(self, text: str):
+        return ()
+
     def find_job(
         self,
         text: str,
@@ -181,6 +184,7 @@ class FakeService:
         newest: bool = False,
         frames: str = "",
         unfinished: bool = False,
+        shots=(),
     ) -> JobId:
         for job, begun in self.became.items():
             if job.hex().startswith(text):
@@ -283,7 +287,7 @@ class FakeService:
     def expect(self, job) -> None:
         """It has no renderers to start."""
 
-    def check(self, request: CheckRequest) -> None:
+    async def check(self, request: CheckRequest) -> None:
         mistakes = Mistakes()
         for name in self.unknown.intersection((*request.terms.on, *request.terms.after)):
             mistakes.add(UnknownNode(name))

@@ -8,13 +8,12 @@ from contextlib import closing
 
 import pytest
 
-from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from tests.support.known_faults import expect, known_fault
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
 from tests.week.film_rules import settle
-from tests.week.film_steps import edit, run, submit
+from tests.week.film_steps import edit, submit
 from tests.week.model import DESK
 from tests.week.test_restored_folders import deliver_newer_version
 from tests.week.waiting import rows, send, succeed, until
@@ -126,24 +125,3 @@ def test_show_lists_the_held_frames_that_were_kept(film):
 
     shown = succeed(film, "show", old.job)
     expect(any("kept" in line.lower() and "1-2" in line for line in shown.splitlines()), shown)
-
-
-# --- requests ---------------------------------------------------------------------------------------------
-
-
-@known_fault
-def test_retry_leaves_the_older_job_of_a_shot_whose_update_has_failed(film):
-    film.farm.set_conditions(0, [2])
-    assert submit(film, ["yard"], "--update")[0] == 1
-    (old,) = rows(film, "yard")
-    film.farm.set_conditions(0, ())
-    edit(film, "yard")
-    send(film, "python", "hall", paused=True)
-    send(film, "command", "yard", update=True, after="hall")
-    (film.folder / "yard.txt").unlink()
-    succeed(film, "resume", "hall")
-    until(film, lambda: any(job.is_request and job.state is JobState.FAILED for job in rows(film, "yard")))
-
-    _, output = run(film, DESK, "retry", "yard")
-
-    expect(film.client(DESK).job(old.job).status.frames_failed and old.short not in output, output)

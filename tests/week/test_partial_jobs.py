@@ -57,8 +57,8 @@ def test_a_name_never_stands_for_a_part_of_the_frames(film):
     copy, movie = film.folder / "copy", ("-o", film.folder / "hall.mp4", "--fps", 24)
     for code, output in (
         run(film, RACK, "collect", "hall", "-o", copy),
-        run(film, DESK, "encode", "hall", *movie),
-        run(film, DESK, "package", "hall", "--imf", copy, "--fps", 24),
+        run(film, RACK, "encode", "hall", *movie),
+        run(film, RACK, "package", "hall", "--imf", copy, "--fps", 24),
         run(film, DESK, "archive", "hall", film.folder / "hall.zip"),
         run(film, DESK, "rerender", "hall", "--frames", "all"),
         run(film, DESK, "rerender", "hall", "--frames", "1-2"),
@@ -68,7 +68,7 @@ def test_a_name_never_stands_for_a_part_of_the_frames(film):
     ):
         assert (code, first in output, f"{second} (frame 2)" in output) == (2, True, True), output
     with pytest.raises(MeshError, match="spread over"):
-        film.client(DESK).collect("hall", copy)
+        film.client(RACK).collect("hall", copy)
 
     for code, output in (
         run(film, DESK, "show", "hall"),

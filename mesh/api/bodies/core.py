@@ -15,6 +15,7 @@ from mesh.model.inputs import Inputs
 from mesh.model.legacy import RenderSettings
 from mesh.model.manifest import Manifest
 from mesh.model.rerenders import Rerender
+from mesh.model.shots import ShotStatus
 from mesh.model.status import FrameStatus, JobStatus, NodeStatus
 from mesh.model.traits import Picture, Traits
 
@@ -249,6 +250,8 @@ class JobDetail:
     """For such a request, the SHA-256 that its scene had, if that is known."""
     awaited_versions: tuple[str, ...] = ()
     """For such a request, the IDs of its own shot's jobs that it waits for. An update makes its movie from their frames."""
+    shot: ShotStatus | None = None
+    """The whole shot, if the job was asked for by name on the machine that keeps the shot. Its files are not compared."""
 
 
 @dataclass(frozen=True, slots=True)

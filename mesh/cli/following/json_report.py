@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import time
+from collections.abc import Sequence
 
 import click
 
@@ -100,6 +101,12 @@ class JsonReport(QuietReport):
     def delivering(self, job: JobStatus) -> None:
         """Report that the node has taken over the writing."""
         self._print("delivering", **_named(job), output=job.destination)
+
+    def copied(self, frames: Sequence[FrameWritten], output: str) -> None:
+        """Report the frames of a shot that were copied from its folder, because their job has left the farm."""
+        for frame in frames:
+            self.update(frame)
+        self._print("closed", written=len(frames), output=output)
 
     def nothing_to_write(self, job: JobStatus | None, output: str) -> None:
         """Report that every requested frame already exists. `job` is None if none was submitted."""

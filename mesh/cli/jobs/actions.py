@@ -21,10 +21,14 @@ from mesh.control.client import Client
 from mesh.errors import Mistakes
 from mesh.jobs.results.on_disk import files_on_disk
 from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.naming import named_shot, takes_to_retry
+from mesh.jobs.shots.status import status_of
 from mesh.model.delivery import DeliveryState
+from mesh.model.problems.fix import command_line
 from mesh.model.progressive import SAMPLE_COLUMNS
+from mesh.model.shots import ShotStatus
 from mesh.model.status import ENDED, ActivityStatus, FrameStatus, JobState, JobStatus, NodeStatus
-from mesh.model.words import listed, percent
+from mesh.model.words import harmless, listed, percent
 from mesh.ui.job_facts import delivered_text, job_facts
 from mesh.ui.job_outcomes import action_outcome
 from mesh.ui.job_rows import (
@@ -49,6 +53,7 @@ def show(job: str, each: bool, as_json: bool) -> None:
     """Show a job's progress, nodes and failures.
 
     JOB is a job's name, its ID or a prefix of its ID. A pattern such as 'shot-*' selects among your own jobs.
+    A shot's name shows its newest job, and the whole shot if other jobs have made some of it or all have left the farm.
 
     \b
     Examples:
@@ -64,7 +69,13 @@ def show(job: str, each: bool, as_json: bool) -> None:
 
 
 def _show(client: Client, job: str, *, each: bool, as_json: bool) -> None:
-    detail = client.job(job)
+    try:
+        detail = client.job(job)
+    except RefusedByNode as error:
+        if error.details["kind"] != "UnknownJob" or (history := named_shot(client, job)) is None:
+            raise
+        _show_without_job(status_of(history), as_json=as_json)
+        return
     frames = tuple(client.frames(detail.status.job)) if each or as_json else ()
     nodes = () if as_json else client.nodes()
     delivery = remembered(client, detail.status.job) if detail.status.destination else DeliveryDetail()
@@ -81,6 +92,29 @@ def _show(client: Client, job: str, *, each: bool, as_json: bool) -> None:
             click.echo(f"Delivered: {delivered_text(detail.status, delivery, disk)}")
     else:
         _print_job(detail, nodes, delivery, disk)
+    if detail.shot and not as_json and not _is_whole_shot(detail.status, detail.shot):
+        click.echo()
+        _print_shot(detail.shot)
+
+
+def _show_without_job(shot: ShotStatus, *, as_json: bool) -> None:
+    if as_json:
+        print_json({"status": None, "shot": shot})
+    else:
+        click.echo(harmless(f"The jobs of {shot.name} have left the farm.") + "\n")
+        _print_shot(shot)
+
+
+def _is_whole_shot(job: JobStatus, shot: ShotStatus) -> bool:
+    others = (version for version in shot.versions if version.jobs != (job.job,))
+    return job.frames == shot.frames and not any(version.held or version.coming for version in others)
+
+
+def _print_shot(shot: ShotStatus) -> None:
+    from mesh.cli.jobs.shots import print_versions  # it loads the planner
+
+    print_versions(shot)
+    click.echo(harmless(f"To compare the shot with its files, run: {command_line(('shots', shot.name))}"))
 
 
 def frame_rows(job: str, frames: Iterable[FrameStatus], nodes: Sequence[NodeStatus]) -> list[tuple[str, ...]]:
@@ -146,6 +180,9 @@ def _action(action: JobAction, about: str) -> click.Command:
         with connect() as client:
             for name in (name for text in jobs for name in _matching(client, text, action)):
                 with mistakes:
+                    if action is JobAction.RETRY:
+                        found |= _jobs_to_retry(client, name)
+                        continue
                     is_cancel = action is JobAction.CANCEL
                     detail = client.unfinished_version(name) if is_cancel else client.newest_version(name)
                     if is_cancel and name == detail.status.name:
@@ -184,6 +221,14 @@ def _matching(client: Client, text: str, action: JobAction) -> list[str]:
     return found if action in (JobAction.CANCEL, JobAction.PAUSE) else found[::-1]
 
 
+def _jobs_to_retry(client: Client, text: str) -> dict[str, JobDetail]:
+    """A name means the failed jobs of its shot's newest version."""
+    shot = named_shot(client, text)
+    takes = takes_to_retry(shot) if shot else []
+    newest = client.newest_version(text)  # it refuses a name that is also the start of an ID
+    return {take.id: client.job(take.id) for take in takes} or {newest.status.job: newest}
+
+
 def _frames_of_request(client: Client, request: JobDetail) -> dict[str, JobDetail]:
     """An update may be waiting to make the movie of frames that it has already submitted. Its name means both."""
     jobs = map(client.job, request.awaited_versions)
@@ -203,5 +248,5 @@ resume = _action(JobAction.RESUME, "Resume paused jobs.")
 retry = _action(
     JobAction.RETRY,
     "Render failed frames again.\n\nThe job also stops waiting for offline nodes. Results that only those nodes hold are "
-    "rendered again, and so is any work that they may still be doing.",
+    "rendered again, and so is any work that they may still be doing. A shot's name means only its newest version.",
 )

@@ -3,9 +3,11 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
-from typing import Any
+from functools import partial
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 import click
 
@@ -30,8 +32,14 @@ from mesh.model.look import Look
 from mesh.model.problems.actions import job_command
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
+from mesh.model.words import harmless
 from mesh.node.storage.folder_lock import using
 from mesh.ui.job_commands import open_command
+
+if TYPE_CHECKING:
+    from mesh.control.client import Client
+    from mesh.jobs.results.collection import FrameWritten
+    from mesh.jobs.shots.whole import WholeShot
 
 
 class ReplacedAndLost(MeshError):
@@ -75,10 +83,13 @@ def collect(
     as_json: bool,
     **_options: Any,
 ) -> None:
-    """Download a job's frames to this machine.
+    """Download the frames of a shot or a job to this machine.
 
     This works on any machine in the mesh, even if the one that submitted the job is offline. The command waits for frames
     that are still rendering. JOB is a job's name, its ID or a prefix of its ID.
+
+    On the machine that has submitted a shot, its name means all frames of its newest version. Frames whose job has left the
+    farm are copied from the shot's folder. If any are missing, the command writes the others and exits with 1.
 
     The machine that submitted a job remembers its destination, and this command names it. On that machine, --deliver
     restores frames that were deleted there, or sets a new destination with -o.
@@ -91,12 +102,7 @@ def collect(
       mesh collect still-life --skip-existing    # resume an interrupted download
       mesh collect still-life --deliver          # restore missing frames in its destination
     """
-    from mesh.cli.following.follow import follow
-    from mesh.cli.following.following import Following
-    from mesh.cli.following.reports import choose_report
-    from mesh.jobs.results.client_delivery import is_destination, own_obsolete, report_present
-    from mesh.jobs.results.collection import select_frames
-    from mesh.jobs.results.recipes import Records
+    from mesh.jobs.shots.whole import named_frames
 
     mistakes = slips()
     policy, look = Existing.SKIP, Look()
@@ -104,85 +110,223 @@ def collect(
         policy = _policy(overwrite_older=overwrite_older)
     with mistakes:
         look = look_of(typed_spec())
+    wish = _Collecting(output, formats, look, policy, deliver, overwrite_older, as_json)
     with mistakes, connect() as client:
-        status = (client.job(job, changing=True) if deliver else client.whole_job(job)).status
-        check_look(look, status.files)
-        chosen: Sequence[int] = parse_frames(status.frames)
-        if frames is not None:
-            chosen = select_frames(status.name, chosen, frames)
-            for note in absence_notes(status.name, parse_frames(frames), chosen):
-                click.echo(f"Note: {note}", err=True)
-        destination = destination_of(
-            output, formats, look, policy, "" if frames is None else format_frames(chosen)
-        )
-        known = remembered(client, status.job)
-        if deliver and output is None and known.destination:
-            pattern = delivered_pattern(known)
+        if shot := named_frames(client, job, frames or ""):
+            if deliver and shot.jobs:
+                client.newest_version(job)  # a change is refused if the name is also the start of an ID
+            write = _plan_shot(client, shot, frames, wish)
         else:
-            pattern = parse_output(output, status.name, formats, len(chosen), status.files)
-            pattern = replace(pattern, others=known.destination.beside if known.destination else ())
-        # The user has not chosen the default folder, and the job's real one may have other frames.
-        is_copy = known.is_lost and output is None
-        if is_copy:
-            _note_lost_destination(status, pattern, deliver=deliver)
-        if overwrite_older:
-            from mesh.cli.jobs.older_files import check_files_are_older
-
-            check_files_are_older(status, pattern, chosen)
-        if not deliver:
-            if output is None:
-                _name_destination(status, pattern, destination.frames)
-            check_spares_originals(Records(Paths.locate()).recipe(status.job), pattern, chosen)
-            missing = frames_to_write(pattern, chosen, policy)
+            status = (client.job(job, changing=True) if deliver else client.whole_job(job)).status
+            write = partial(_write_parts, [_plan_part(client, status, frames, wish)], wish)
     mistakes.tell()
+    if (code := write()) is not ExitCode.DONE:
+        sys.exit(code)
 
-    def check_kept(pattern: OutputPattern) -> None:
-        with connect() as client:
-            old = own_obsolete(client, status.job, pattern, chosen)
-        if old:
-            command = collect_command(status.short, output, formats, look, Existing.OVERWRITE)
-            command += f" --frames {format_frames(old)}"
-            raise ObsoleteFiles(frames=frames_in_words(old), pattern=pattern, command=command)
 
-    if deliver:
-        is_new_place = (output or not status.destination) and not is_destination(status, pattern)
-        if policy is Existing.SKIP and is_new_place:  # in the old one, the node replaces its own files
-            check_kept(pattern)
-        note_if_stale(status)
-        _deliver(status, destination, is_new_place=output is not None, as_json=as_json)
+class _Collecting(NamedTuple):
+    """The options of the command."""
+
+    output: str | None
+    formats: tuple[Format, ...]
+    look: Look
+    policy: Existing
+    deliver: bool
+    overwrite_older: bool
+    as_json: bool
+
+
+class _Part(NamedTuple):
+    """The frames that one job supplies, checked against the output folder."""
+
+    job: JobStatus
+    frames: Sequence[int]
+    missing: Sequence[int]
+    pattern: OutputPattern
+    destination: Destination
+    is_copy: bool
+
+
+def _plan_shot(
+    client: Client, shot: WholeShot, frames: str | None, wish: _Collecting
+) -> Callable[[], ExitCode]:
+    """Check all frames before any is written, and return the function that writes them."""
+    from mesh.jobs.shots.copying import check_targets_are_older, copy_frames, plan_copies
+
+    if frames is not None:
+        _note_absent(shot.name, frames, shot.frames)
+    parts = []
+    by_job = {shot.only_job: shot.frames} if shot.only_job else shot.frames_by_job(shot.frames)
+    for take, own in by_job.items():
+        selection = format_frames(own) if frames is not None else shot.selection(take, own) or None
+        parts.append(_plan_part(client, client.job(take.id).status, selection, wish, len(shot.frames)))
+    if shot.only_job:
+        return partial(_write_parts, parts, wish)
+
+    check_look(wish.look, shot.renderer_files)
+    pattern = parse_output(wish.output, shot.name, wish.formats, len(shot.frames), shot.renderer_files)
+    is_in_place = wish.deliver and wish.output is None
+    copies = {} if is_in_place else plan_copies(shot, pattern, wish.look, wish.policy)
+    if wish.overwrite_older:
+        check_targets_are_older(copies)
+
+    def write() -> ExitCode:
+        with using(Paths.locate().home), connect() as writing:
+            copied = list(copy_frames(writing, shot, copies, pattern, wish.policy))
+        _report_copies(shot.name, copied, pattern, as_json=wish.as_json)
+        code = _write_parts(parts, wish)
+        shot.check_complete()
+        if not (parts or copied):
+            own = OutputPattern(
+                Path(shot.newest.folder), shot.newest.stem, shot.newest.endings or pattern.endings
+            )
+            nothing_to_write(None, own if is_in_place else pattern, wish.as_json)
+        return code
+
+    return write
+
+
+def _report_copies(
+    name: str, copied: Sequence[FrameWritten], pattern: OutputPattern, *, as_json: bool
+) -> None:
+    from mesh.cli.following.json_report import JsonReport
+
+    if not copied:
         return
-    present = set(chosen).difference(missing)
+    if as_json:
+        JsonReport().copied(copied, str(pattern))
+    else:
+        frames = frames_in_words([frame.frame for frame in copied])
+        click.echo(harmless(f"Copied {frames} of {name} from the shot's folder to {pattern}."))
+
+
+def _note_absent(name: str, asked: str, chosen: Sequence[int]) -> None:
+    for note in absence_notes(name, parse_frames(asked), chosen):
+        click.echo(f"Note: {note}", err=True)
+
+
+def _plan_part(
+    client: Client, job: JobStatus, frames: str | None, wish: _Collecting, total: int = 0
+) -> _Part:
+    """`total` is the number of frames that all parts of a shot write together."""
+    from mesh.jobs.results.collection import select_frames
+    from mesh.jobs.results.recipes import Records
+
+    output = wish.output
+    check_look(wish.look, job.files)
+    chosen: Sequence[int] = parse_frames(job.frames)
+    if frames is not None:
+        chosen = select_frames(job.name, chosen, frames)
+        _note_absent(job.name, frames, chosen)
+    selection = "" if frames is None else format_frames(chosen)
+    destination = destination_of(output, wish.formats, wish.look, wish.policy, selection)
+    known = remembered(client, job.job)
+    if wish.deliver and output is None and known.destination:
+        pattern = delivered_pattern(known)
+    else:
+        pattern = parse_output(output, job.name, wish.formats, total or len(chosen), job.files)
+        pattern = replace(pattern, others=known.destination.beside if known.destination else ())
+    # The user has not chosen the default folder, and the job's real one may have other frames.
+    is_copy = known.is_lost and output is None
+    if is_copy:
+        _note_lost_destination(job, pattern, deliver=wish.deliver)
+    if wish.overwrite_older:
+        from mesh.cli.jobs.older_files import check_files_are_older
+
+        check_files_are_older(job, pattern, chosen)
+    missing: Sequence[int] = ()
+    if not wish.deliver:
+        if output is None:
+            _name_destination(job, pattern, destination.frames)
+        check_spares_originals(Records(Paths.locate()).recipe(job.job), pattern, chosen)
+        missing = frames_to_write(pattern, chosen, wish.policy)
+    return _Part(job, chosen, missing, pattern, destination, is_copy)
+
+
+def _write_parts(parts: Sequence[_Part], wish: _Collecting) -> ExitCode:
+    code = ExitCode.DONE
+    for part in parts:
+        if wish.deliver:
+            _hand_to_node(part, wish)
+        elif (result := _fetch(part, wish)) is ExitCode.INTERRUPTED:
+            return result
+        elif result is not ExitCode.DONE:
+            code = result
+    return code
+
+
+def _hand_to_node(part: _Part, wish: _Collecting) -> None:
+    from mesh.jobs.results.client_delivery import is_destination
+
+    job = part.job
+    is_new_place = (wish.output or not job.destination) and not is_destination(job, part.pattern)
+    if wish.policy is Existing.SKIP and is_new_place:  # in the old one, the node replaces its own files
+        _check_kept(part, wish)
+    note_if_stale(job)
+    _deliver(job, part.destination, is_new_place=wish.output is not None, as_json=wish.as_json)
+
+
+def _fetch(part: _Part, wish: _Collecting) -> ExitCode:
+    from mesh.cli.following.follow import follow
+    from mesh.cli.following.following import Following
+    from mesh.cli.following.reports import choose_report
+    from mesh.jobs.results.client_delivery import own_obsolete, report_present
+
+    job, missing, pattern = part.job, part.missing, part.pattern
+    present = set(part.frames).difference(missing)
     # Keep a temporary node running for as long as this command needs it.
     with using(Paths.locate().home), connect() as client:
         if present:
-            present -= own_obsolete(client, status.job, pattern, present)
-        if foreign := report_present(client, status.job, pattern, destination, present, is_copy=is_copy):
+            present -= own_obsolete(client, job.job, pattern, present)
+        if foreign := report_present(
+            client, job.job, pattern, part.destination, present, is_copy=part.is_copy
+        ):
             click.echo(
                 f"Note: the existing files of {frames_in_words(foreign)} belong to another job, and are kept. "
                 "Use --overwrite to replace them.",
                 err=True,
             )
         if not missing:
-            check_kept(pattern)
-            note_if_stale(status)
-            nothing_to_write(status, pattern, as_json)
-            return
-        report = choose_report(as_json, str(pattern), len(missing))
+            _check_kept(part, wish)
+            note_if_stale(job)
+            nothing_to_write(job, pattern, wish.as_json)
+            return ExitCode.DONE
+        report = choose_report(wish.as_json, str(pattern), len(missing))
         following = Following(
-            client, status.job, missing, pattern, report, output, formats, look, existing=policy
+            client,
+            job.job,
+            missing,
+            pattern,
+            report,
+            wish.output,
+            wish.formats,
+            wish.look,
+            existing=wish.policy,
         )
         code = follow(
             replace(
                 following,
                 present=tuple(present - foreign),
-                selection=destination.frames,
-                encodes=not status.files,
-                is_copy=is_copy,
+                selection=part.destination.frames,
+                encodes=not job.files,
+                is_copy=part.is_copy,
             )
         )
-        if code is ExitCode.DONE and policy is Existing.SKIP:
-            check_kept(pattern)
-    sys.exit(code)
+        if code is ExitCode.DONE and wish.policy is Existing.SKIP:
+            _check_kept(part, wish)
+    return code
+
+
+def _check_kept(part: _Part, wish: _Collecting) -> None:
+    """Raises ObsoleteFiles if --skip-existing keeps files whose frames were rendered again."""
+    from mesh.jobs.results.client_delivery import own_obsolete
+
+    with connect() as client:
+        old = own_obsolete(client, part.job.job, part.pattern, part.frames)
+    if old:
+        command = collect_command(part.job.short, wish.output, wish.formats, wish.look, Existing.OVERWRITE)
+        command += f" --frames {format_frames(old)}"
+        raise ObsoleteFiles(frames=frames_in_words(old), pattern=part.pattern, command=command)
 
 
 def _policy(*, overwrite_older: bool) -> Existing:

@@ -68,7 +68,7 @@ def shots(what: str, as_json: bool) -> None:
         print_json(found)
     elif name:
         for shot in found:
-            _print_versions(shot)
+            print_versions(shot)
     else:
         _print_films(found)
     if not (found or is_film):
@@ -120,7 +120,7 @@ def _print_details(shot: ShotStatus) -> None:
         click.echo(harmless(f"Note: {shot.name}: {text}"), err=True)
 
 
-def _print_versions(shot: ShotStatus) -> None:
+def print_versions(shot: ShotStatus) -> None:
     _print_rows([shot])
     click.echo(harmless(f"Frames: {shot.destination}") + "\n")
     print_table(VERSION_TITLES, [[harmless(cell) for cell in row] for row in version_cells(shot)])

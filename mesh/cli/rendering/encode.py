@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import sys
 from dataclasses import replace
+from fractions import Fraction
 from pathlib import Path
 from typing import Any
 
@@ -13,7 +14,7 @@ import click
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.node_writing import NodeWriting
 from mesh.cli.options.spec import spec_options, typed_spec, view_options
-from mesh.cli.rendering.source import report_source, warn_if_not_final
+from mesh.cli.rendering.source import report_source, report_wait, scratch_folder, warn_if_not_final
 from mesh.cli.shared.common import telling
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
@@ -22,22 +23,26 @@ from mesh.cli.shared.volume_paths import VolumePath, job_or_path
 from mesh.cli.submitting.farm import farm_node
 from mesh.cli.submitting.storing import storing_progress
 from mesh.control.client import Client
+from mesh.errors import ExitCode
 from mesh.jobs.kinds.movie.looks import check_colorspace, unused_look, with_look
-from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames, names_images
+from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, names_images
 from mesh.jobs.kinds.movie.submitting import submit_movie
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
 from mesh.jobs.kinds.movie.wish import MovieWish, NoEncoder, check_movie, checked_movie
 from mesh.jobs.planning.movies import movie_wish
+from mesh.jobs.shots.movie_source import named_source
 from mesh.jobs.spec.job_spec import SHARED
 from mesh.jobs.spec.parts import check_look, look_of
 from mesh.media.codecs import HOW_TO_INSTALL, Container, codec_version
+from mesh.media.description import SourceOverrides
 from mesh.media.sound.plans import movie_sound
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
 from mesh.model.status import ENDED
+from mesh.model.words import harmless
 from mesh.packages.reading.assets import is_package
-from mesh.system.staging import staging_folder
 
+_ASSUMED_RATE = Fraction(24)
 _NO_VIEW = (
     "Note: this job has no known view transform, so its EXR frames are shown as plain sRGB. "
     "You can choose a view with --view and --exposure."
@@ -45,7 +50,9 @@ _NO_VIEW = (
 
 
 @click.command(cls=MeshCommand)
-@click.argument("source", metavar="JOB|FOLDER|PACKAGE", callback=job_or_path, shell_complete=complete_jobs)
+@click.argument(
+    "source", metavar="JOB|FILM|FOLDER|PACKAGE", callback=job_or_path, shell_complete=complete_jobs
+)
 @click.option(
     "-o",
     "--output",
@@ -87,21 +94,26 @@ def encode(
     as_json: bool,
     **given: Any,
 ) -> None:
-    """Encode a job's frames, a folder of images or a package as a movie.
+    """Encode a shot, a job, a film, a folder of images or a package as a movie.
 
     The nodes encode the movie in segments, each as soon as its frames exist. If frames of the job are rendered again, the
     movie is updated. A folder takes precedence over a job of the same name, and is copied to every node that can encode.
     If it has several sequences, name one, as in 'renders/shot.####.png'.
 
+    A shot's name means all frames of its newest version, whichever jobs made them. FILM is a job file, whose shots are joined
+    in its order. The command names those that are stale or incomplete, and then exits with 1. An incomplete shot prevents
+    the movie.
+
     \b
     Examples:
       mesh encode still-life -o shot.mp4
+      mesh encode film.toml -o film.mp4
       mesh encode renders -o shot.mov --fps 23.976 --preset prores4444 --sound mix.wav
       mesh encode film-dcp -o review.mp4
     """
     look = look_of(typed_spec())
     wish = movie_wish(replace(typed_spec(), overwrite=given["overwrite"]), output, look)
-    images = None
+    images, is_film = None, source.lower().endswith(".toml") and not os.path.isdir(source)
     if is_package(Path(source)):
         if look != Look():
             raise click.UsageError(
@@ -115,14 +127,24 @@ def encode(
     elif names_images(source):
         images = _with_options(folder_frames(Path(source), frames, wish.overrides), wish, given["view"])
         wish = checked_movie(images, wish)
-    elif os.path.dirname(source) and not os.path.exists(source):  # a job's name has no slash
+    elif os.path.dirname(source) and not (is_film or os.path.exists(source)):  # a job's name has no slash
         raise NoMovieFrames(name=source, reason="there is no such folder. Check the path")
     else:
         check_colorspace(wish.overrides, look)
-    with farm_node(() if images else (source,)) as (client, temporary):
-        found = images or _with_options(_from_job(client, source, frames), wish, given["view"])
-        wish = checked_movie(found, wish)
-        is_old = warn_if_not_final(client, found)
+    with farm_node(() if images or is_film else (source,)) as (client, temporary):
+        least_code = ExitCode.DONE
+        if images:
+            found = images
+        elif is_film:
+            from mesh.cli.rendering.film import film_frames  # it loads the planner
+
+            found, least_code = film_frames(client, Path(source), frames, wish.overrides)
+            found = _with_options(found, wish, given["view"])
+        else:
+            found = _from_name(client, source, frames, wish.overrides, may_wait=not detach)
+            found = _with_options(found, wish, given["view"])
+        wish = checked_movie(found, wish if images else _with_assumed_rate(found, wish))
+        is_old = warn_if_not_final(client, found) or is_film
         if frames and (asked := len(parse_frames(frames))) > len(found.frames):
             text = f"{source} has only {len(found.frames)} of the {asked} frames that --frames names"
             click.echo(f"Warning: {text}, so the movie is shorter.", err=True)
@@ -135,7 +157,7 @@ def encode(
             NodeWriting(client, as_json=as_json).report_submitted(jobs.movie.hex())
             if temporary:
                 click.echo("Note: no node is running here. Run `mesh join` to get the movie.", err=True)
-            return
+            sys.exit(least_code)
         shot = client.job(found.job.hex()).status if found.job else None
         # A job that has ended was found to have all the frames, so its state no longer matters.
         rendering = shot.job if shot and shot.state not in ENDED else None
@@ -143,7 +165,16 @@ def encode(
         writing = NodeWriting(client, as_json=as_json, accepts_old=is_old)
         writing.add([jobs.movie.hex()], [rendering] if rendering else ())
         code = writing.wait()
-    sys.exit(code)
+    sys.exit(least_code if code is ExitCode.DONE else code)
+
+
+def _with_assumed_rate(source: FrameSource, wish: MovieWish) -> MovieWish:
+    """A template's frames have no rate. A guess is enough to watch them, but would put sound or subtitles out of step."""
+    if wish.rate or source.rate or wish.sound or wish.timed_text:
+        return wish
+    text = f"Warning: the frame rate of {source.name} is not known, so {_ASSUMED_RATE} is assumed. Specify it with --fps."
+    click.echo(harmless(text), err=True)
+    return replace(wish, rate=_ASSUMED_RATE)
 
 
 def _with_options(source: FrameSource, wish: MovieWish, view: str | None) -> FrameSource:
@@ -152,13 +183,20 @@ def _with_options(source: FrameSource, wish: MovieWish, view: str | None) -> Fra
     return with_look(source, wish.look, is_view_chosen=view is not None, variables=os.environ)
 
 
-def _from_job(client: Client, source: str, frames: str) -> FrameSource:
+def _from_name(
+    client: Client, source: str, frames: str, overrides: SourceOverrides, *, may_wait: bool
+) -> FrameSource:
+    on_wait = report_wait if may_wait else None
     try:
-        return job_frames(client, source, frames)
+        return named_source(
+            client, source, frames, scratch=scratch_folder, overrides=overrides, on_wait=on_wait
+        )
     except RefusedByNode as error:
         if error.details["kind"] != "UnknownJob" or not Path(source).is_file():
             raise
-        reason = "it is a single file. Specify a job, a folder of images, or the folder of a package"
+        reason = (
+            "it is a single file. Specify a job, a job file, a folder of images, or the folder of a package"
+        )
         raise NoMovieFrames(name=source, reason=reason) from error
 
 
@@ -187,6 +225,5 @@ def _from_package(
             "Note: the package's sound is left out, because --fps changes the movie's length.", err=True
         )
         return package.frames, wish
-    scratch = click.get_current_context().with_resource(staging_folder(prefix="mesh-movie-"))
     with telling("Reading the package's sound."):
-        return package.frames, replace(wish, sound=movie_sound(package.extract_sound(scratch)))
+        return package.frames, replace(wish, sound=movie_sound(package.extract_sound(scratch_folder())))

@@ -10,12 +10,13 @@ import sys
 import time
 from collections.abc import Sequence
 from dataclasses import asdict, replace
+from functools import partial
 from typing import Any
 
 import click
 
 from mesh.cli.options.spec import VIEW_FIELDS, KeyOption, view_options
-from mesh.cli.rendering.source import report_source, warn_if_not_final
+from mesh.cli.rendering.source import report_source, report_wait, scratch_folder, warn_if_not_final
 from mesh.cli.shared.common import telling
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
@@ -29,6 +30,7 @@ from mesh.jobs.kinds.movie.sources import names_images
 from mesh.jobs.kinds.package.checking import CheckedPackage, check_package
 from mesh.jobs.kinds.package.making import PackageProgress, PackageReport, build_package
 from mesh.jobs.kinds.package.request import PackageRequest
+from mesh.jobs.shots.movie_source import named_source
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.package_options import SECTIONS, read_request
 from mesh.jobs.spec.parts import check_look, look_of
@@ -57,11 +59,12 @@ class _PackageCommand(MeshCommand):
 @click.argument("source", metavar="JOB|FOLDER|MOVIE", callback=job_or_path, shell_complete=complete_jobs)
 @view_options
 def package(source: str, **given: Any) -> None:
-    """Make a DCP or an IMF package from a job, a folder of images or a movie.
+    """Make a DCP or an IMF package from a shot, a job, a folder of images or a movie.
 
     All nodes encode the JPEG 2000 frames. This command writes the package, verifies it, and only then gives it its name. If it
     is interrupted, run it again to continue. A folder or a movie takes precedence over a job of the same name. If a
-    folder has several sequences, name one, as in 'renders/shot.####.png'.
+    folder has several sequences, name one, as in 'renders/shot.####.png'. A shot's name means all frames of its newest
+    version, whichever jobs made them.
 
     \b
     Examples:
@@ -98,8 +101,9 @@ def _is_path(source: str) -> bool:
 
 
 def _checked(request: PackageRequest, client: Client | None) -> CheckedPackage:
+    find = partial(named_source, scratch=scratch_folder, overrides=request.overrides, on_wait=report_wait)
     with telling("Checking the frames and the sound."):
-        checked = check_package(request, client, variables=os.environ)
+        checked = check_package(request, client, variables=os.environ, find_frames=find)
     source = checked.source
     files = (f"*{source.files[0].local.suffix}",) if checked.movie else source.picture.files
     check_look(unused_look(source, request.look), files)

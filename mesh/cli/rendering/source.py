@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Sequence
 from dataclasses import asdict
+from pathlib import Path
 
 import click
 
@@ -22,8 +23,18 @@ from mesh.model import words
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import frames_in_words
 from mesh.system.real_paths import real_path
+from mesh.system.staging import staging_folder
 
 _MAX_DESCRIPTIONS = 3
+
+
+def scratch_folder() -> Path:
+    """An empty folder that is removed when the command ends."""
+    return click.get_current_context().with_resource(staging_folder(prefix="mesh-movie-"))
+
+
+def report_wait(text: str) -> None:
+    click.echo(words.harmless(text), err=True)
 
 
 def report_source(source: FrameSource, tracks: Sequence[SoundPlan | SoundSource | SubtitlePlan]) -> None:

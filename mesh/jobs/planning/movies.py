@@ -10,6 +10,7 @@ from pathlib import Path
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.errors import NodeGone, NoNode
 from mesh.engines.movie_options import ENGINE
+from mesh.engines.playback import Playback
 from mesh.engines.registry import engine
 from mesh.engines.scene_movie import MovieExport
 from mesh.errors import MeshError
@@ -27,6 +28,7 @@ from mesh.jobs.kinds.movie.wish import (
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.outputs import parse_output
+from mesh.jobs.results.shot_facts import ShownAs
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec
 from mesh.jobs.spec.parts import overrides_of, subtitles_of
 from mesh.jobs.submission import Prepared, find_build
@@ -121,11 +123,21 @@ def _with_frame_names(job: PlannedJob, export: MovieExport) -> PlannedJob:
 
 def planned_source(job: PlannedJob, prepared: Prepared) -> FrameSource:
     """Describe the frames that the job is going to render."""
+    return FrameSource(job.name, job.frames, prepared.plan.picture).played(_playback(prepared))
+
+
+def shown_as(job: PlannedJob, prepared: Prepared) -> ShownAs:
+    playback = _playback(prepared)
+    size = planned_source(job, prepared).size
+    rate = playback.rate.as_integer_ratio() if playback.rate else None
+    return ShownAs(size, rate, playback.pixel_aspect, playback.view)
+
+
+def _playback(prepared: Prepared) -> Playback:
     local = {file.tree_path: file.local for file in prepared.files}
-    playback = prepared.engine.playback(
+    return prepared.engine.playback(
         prepared.plan.options, lambda name: local[name].read_bytes() if name in local else None
     )
-    return FrameSource(job.name, job.frames, prepared.plan.picture).played(playback)
 
 
 def _check_encoder(job: PlannedJob, file: str, caller: Caller) -> None:

@@ -20,6 +20,7 @@ from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.engines.support.folders import walk_files
 from mesh.errors import MeshError
+from mesh.jobs.planning.movies import shown_as
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.freshness import changed_inputs
 from mesh.jobs.results.receipts import look_key, real_file
@@ -81,6 +82,7 @@ def shot_recipe(job: PlannedJob, records: Records) -> JobRecipe:
         "originals": sorted({*map(real_path, plan.originals), *map(real_file, plan.originals)}),
         "probed_folder": _probed_folder(plan),
         "implied": dict(plan.implied_options),
+        "shown_as": shown_as(job, prepared),
     }
     options = result_options(prepared.engine, plan.options, plan.picture, prepared.terms.progressive)
     return JobRecipe(

@@ -6,7 +6,7 @@ It claims the file names as the node does for its own deliveries, and reports wh
 from __future__ import annotations
 
 import time
-from collections.abc import Generator, Iterable, Iterator
+from collections.abc import Collection, Generator, Iterable, Iterator
 from contextlib import contextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -53,6 +53,16 @@ def check_names(
     """Raises DestinationBusy if a node is still going to write these files for another job, and no flag allows a takeover."""
     with _disk_errors(pattern):
         _owners(client).check(job, pattern, frames, existing, partial(_pending, client))
+
+
+def claim_names(
+    client: ApiClient, job: str, pattern: OutputPattern, frames: Collection[int], existing: Existing
+) -> None:
+    """Take over the files of these frames. Raises NotMounted, DestinationBusy, OwnerNotRecorded and the errors of the disk."""
+    Drives(client.paths).check_mounted(str(pattern.folder))
+    check_names(client, pattern, frames, existing, job)
+    with _disk_errors(pattern):
+        _owners(client).take(job, pattern, frames, existing)
 
 
 def is_destination(job: JobStatus, pattern: OutputPattern) -> bool:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from mesh.api.convert import Json
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.settings import ViewTransform
 from mesh.model.shots import FilmPlace
 
 
@@ -45,3 +46,13 @@ class VersionTag:
     number: int
     reason: str = ""
     """How it differs from the version before it. The recipe of that one may be removed first."""
+
+
+@dataclass(frozen=True, slots=True)
+class ShownAs:
+    """What a movie needs to know about the frames after their job has left the farm. It is `shown_as` in the recipe's scan."""
+
+    size: tuple[int, int]
+    rate: tuple[int, int] | None
+    pixel_aspect: float
+    view: ViewTransform

@@ -6,4 +6,10 @@ activity   what the shot's jobs and requests are doing now. It is pure.
 status     the shot's row, from its history and a comparison of its files. It is pure.
 rows       which job stands for the whole shot in the lists of jobs. It is pure.
 loading    reads the records from the data folder. It touches no output drive.
+
+naming         what a shot's name stands for
+whole          where each frame of the current version can be had: in a job, or in a file that matches its receipt
+copying        collects the frames that only the delivered files have
+movie_source   a whole shot as the source of a movie or a package
+film_source    the shots of a film, one after the other, as the source of a movie
 """

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from urllib.parse import quote
 
 from mesh.api.bodies.core import Nothing
@@ -19,15 +20,16 @@ from mesh.server.route import BYTES, Content, Route, Web
 
 
 def _job(call: Call) -> JobStatus:
-    return call.service.job(call.service.find_job(call.body.job, reading=True, frames="all")).status
+    return call.service.job(replace(call, reading=True).job(frames="all")).status
 
 
 async def export_archive(call: Call) -> Export:
-    return await call.service.exports.archive(_job(call))
+    return await call.service.exports.archive(_job(await call.about(call.body.job)))
 
 
 async def export_package(call: Call) -> Export:
-    return await call.service.exports.package(_job(call), call.body)
+    call = await call.about(call.body.job)
+    return await call.service.exports.package(call.whole_shot() or _job(call), call.body)
 
 
 async def attach_package(call: Call) -> JobStatus:
@@ -75,7 +77,7 @@ EXPORT_ROUTES: tuple[Route, ...] = (
         "export_package",
         "POST",
         "/v1/packages",
-        "Start an export that is a zip of a verified DCP or IMF package of a job's frames.",
+        "Start an export that is a zip of a verified DCP or IMF package of a job's frames, or of a whole shot.",
         export_package,
         Export,
         body=PackageExportRequest,

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import replace
+from functools import partial
 from urllib.parse import quote
 
 from mesh.api.bodies.movies import MovieJobs, MovieRequest
@@ -45,9 +46,12 @@ async def movie(call: Call) -> Content:
 
 
 async def make_movie(call: Call) -> MovieJobs:
-    source = call.service.find_job(call.path["id"], reading=True, frames="all")
+    if shot := call.whole_shot():
+        submit = partial((await call.service.shot_frames()).movie, shot)
+    else:
+        submit = partial(call.service.movies.submit, replace(call, reading=True).job(frames="all"))
     async with call.service.projects.tracks(call.body.sound, call.body.timed_text) as (sounds, texts):
-        return await call.service.movies.submit(source, replace(call.body, timed_text=texts), sounds)
+        return await submit(replace(call.body, timed_text=texts), sounds)
 
 
 def _check_output(call: Call, visitor: Visitor) -> None:
@@ -72,7 +76,7 @@ MOVIE_ROUTES: tuple[Route, ...] = (
         "make_movie",
         "POST",
         "/v1/jobs/{id}/movie",
-        "Encode a job's frames as a movie. Segments start as soon as their frames exist.",
+        "Encode a job's frames as a movie. Segments start as soon as their frames exist. A name means the whole shot.",
         make_movie,
         MovieJobs,
         body=MovieRequest,

@@ -72,6 +72,9 @@ async def download_frame(call: Call) -> Content:
 
 
 async def download_frames(call: Call) -> Content:
+    if shot := call.whole_shot():
+        frames = await call.service.shot_frames()
+        return _attachment(await frames.archive(shot, call.query["frames"], call.query["format"]))
     return _attachment(
         await call.service.previews.archive(
             call.job(frames=call.query["frames"] or "all"), call.query["frames"], call.query["format"]
@@ -187,7 +190,8 @@ PREVIEW_ROUTES = (
         "download_frames",
         "GET",
         "/v1/jobs/{id}/frames.zip",
-        "Download the finished frames as a zip archive, with the names that `mesh collect` gives them.",
+        "Download the finished frames as a zip archive, with the names that `mesh collect` gives them. "
+        "A name means the whole shot.",
         download_frames,
         BYTES,
         query=(Query("frames", str, "", "A frame set, such as `1-48`. The default is all."), _FORMAT),

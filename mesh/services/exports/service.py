@@ -15,6 +15,7 @@ import trio
 from mesh.api.bodies.exports import BakeExportRequest, Export, ExportKind, ExportState, PackageExportRequest
 from mesh.api.client import ApiClient
 from mesh.errors import MeshError
+from mesh.jobs.shots.history import ShotHistory
 from mesh.lazy.dataclasses import dataclass
 from mesh.model import words
 from mesh.model.status import JobStatus
@@ -73,13 +74,18 @@ class Exports:
         self._check_room()
         return await self._start(ExportKind.ARCHIVE, ExportTask(_zip_name(job.name, ""), (job.job,)))
 
-    async def package(self, job: JobStatus, request: PackageExportRequest) -> Export:
+    async def package(self, source: JobStatus | ShotHistory, request: PackageExportRequest) -> Export:
+        if isinstance(source, ShotHistory):
+            takes = source.current.takes if source.current else ()
+            jobs = tuple(take.id for take in reversed(takes) if take.status)
+        else:
+            jobs, request = (source.job,), replace(request, job=source.job)
         async with self._projects.tracks(request.sound, request.timed_text) as (sounds, texts):
             request = replace(request, timed_text=texts)
             self._check_room()
-            name = _zip_name(job.name, f"_{request.standard}")
+            name = _zip_name(source.name, f"_{request.standard}")
             return await self._start(
-                ExportKind.PACKAGE, ExportTask(name, (job.job,), request, tuple(map(str, sounds)))
+                ExportKind.PACKAGE, ExportTask(name, jobs, request, tuple(map(str, sounds)))
             )
 
     async def bake(self, request: BakeExportRequest, visitor: Visitor | None) -> Export:

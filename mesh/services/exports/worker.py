@@ -32,6 +32,7 @@ from mesh.jobs.kinds.package.making import build_package
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.kinds.package.sounds import SoundSource
 from mesh.jobs.results.ownership import Owners
+from mesh.jobs.shots.movie_source import named_source
 from mesh.jobs.spec.parts import check_look
 from mesh.media.settings import parse_rate
 from mesh.media.sound.plans import SoundRequest, SoundSpan
@@ -52,6 +53,7 @@ from mesh.services.subtitle_check import read_subtitles_in_child
 from mesh.system import files as system_files
 from mesh.system import resources
 from mesh.system.child import end_with_parent
+from mesh.system.staging import new_folder
 
 _SAMPLE_BYTES = 3
 
@@ -92,7 +94,7 @@ class _Exporter:
             raise self._failure("an export may not read an OpenColorIO file. Use `mesh package` with --ocio")
         folder = self._work / "package"
         request = PackageRequest(
-            self._task.jobs[0],
+            given.job,
             folder,
             _package_settings(given),
             PackageMetadata(
@@ -110,7 +112,10 @@ class _Exporter:
             timed_text=given.timed_text,
         )
         read_subtitles = partial(read_subtitles_in_child, self._environment)
-        checked = check_package(request, self._client, self._read_sound, read_subtitles)
+        find = partial(
+            named_source, scratch=partial(new_folder, self._work), is_private=True, on_wait=self.report
+        )
+        checked = check_package(request, self._client, self._read_sound, read_subtitles, find_frames=find)
         check_look(unused_look(checked.source, request.look), checked.source.picture.files)
         self.report("Submitting the frames for encoding.", *checked.warnings)
         made = build_package(
@@ -119,7 +124,8 @@ class _Exporter:
             lambda update: self.report(f"{update.text[:1].upper()}{update.text[1:]}.", encoding=update.job),
             is_private=True,
         )
-        if outdated := self._client.job(self._task.jobs[0]).status.outdated:
+        job = checked.source.job
+        if job and (outdated := self._client.job(job.hex()).status.outdated):
             self.report("", f"the job is outdated: {outdated}")
         self.report("Writing the zip.", *made.warnings)
         with ZipFile(RESULT, "x") as zipped:  # JPEG 2000 does not compress any further

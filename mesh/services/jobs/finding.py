@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping, Sequence
 from functools import partial
 from pathlib import PurePosixPath
 
@@ -11,6 +11,8 @@ from mesh.api.bodies.jobs import ALL_FRAMES
 from mesh.config.names import composed
 from mesh.config.references import id_prefix, is_id, resolve
 from mesh.jobs.files.restrictions import runs_template
+from mesh.jobs.shots.history import ShotHistory
+from mesh.jobs.shots.naming import named_take
 from mesh.migration.format1_job_ids import former_id
 from mesh.model.frames import covers, frames_in_words, parse_frames
 from mesh.model.ids import JobId, NodeId, short
@@ -28,7 +30,7 @@ _SHORT_ID = 8
 
 
 class SpreadOverJobs(AmbiguousJob):
-    """The frames of {text!r} are spread over several jobs: {candidates}. Use the id of each job that you need, or only the newest if the shot was shortened. For a movie or a package of several jobs, specify the folder of the frames."""
+    """The frames of {text!r} are spread over several jobs: {candidates}. Use the id of each job that you need, or only the newest if the shot was shortened. On the machine that has submitted the shot, `collect`, `encode` and `package` take its name."""
 
     kind = "AmbiguousJob"
 
@@ -95,8 +97,11 @@ def find_job(
     newest: bool = False,
     frames: str = "",
     unfinished: bool = False,
+    shots: Sequence[ShotHistory] = (),
 ) -> JobId:
     """If the request is just `reading` or asks for the `newest`, a name means its shot's newest version.
+
+    `shots` are what `NamedShots` has loaded for the name. They decide for their own jobs and requests.
 
     With `unfinished`, it means the only version of its shot that has not ended.
     A request that uses `frames`, a frame set or `all`, is refused if only older versions have some of them.
@@ -113,8 +118,9 @@ def find_job(
     if not deleted and id_prefix(text):  # `010` also stood for `010-Night`
         deleted = [job for job, name in deleted_names.items() if name.startswith(f"{text}-")]
     versions = [] if deleted_ids and is_id(text) else _named(node, requests, text, for_frames=bool(frames))
-    named = _newest_versions(node, requests, versions) if reading or newest else versions
-    if unfinished and len(_newest_versions(node, requests, versions)) == 1:
+    standing_for = _one_for_each_shot(node, requests, versions, shots)
+    named = standing_for if reading or newest else versions
+    if unfinished and len(standing_for) == 1:
         reached = {
             job
             for request in filter(None, map(requests.listed, versions))
@@ -132,7 +138,7 @@ def find_job(
     if len(found) > 1:
         raise AmbiguousJob(text=text, candidates=_listed(found, partial(_candidate, node, requests)))
     if frames and versions[1:] and found == named:
-        _check_has_frames(node, text, found[0], versions, frames)
+        _check_has_frames(node, text, found[0], versions, frames, shots)
     return found[0]
 
 
@@ -142,14 +148,19 @@ def _is_unfinished(node: Node, job: JobId) -> bool:
     return any(view is None or view.state not in ENDED for view in views)
 
 
-def _check_has_frames(node: Node, text: str, newest: JobId, versions: list[JobId], frames: str) -> None:
+def _check_has_frames(
+    node: Node, text: str, newest: JobId, versions: list[JobId], frames: str, shots: Sequence[ShotHistory]
+) -> None:
     """An update renders only the frames that are missing, so the newest version may be a part of its shot."""
     views = node.jobs
     manifest = views.manifest(newest)
     if manifest is None or (frames != ALL_FRAMES and covers(manifest.frames, parse_frames(frames))):
         return
+    shot = next((shot for shot in shots if shot.version_of(newest.hex())), None)
+    if shot is not None and covers(manifest.frames, shot.frames):
+        return
     shares: dict[JobId, set[int]] = {}
-    for job in sorted(versions, key=lambda job: len(views.graph.newer_versions(job))):
+    for job in sorted(versions, key=lambda job: (job != newest, len(views.graph.newer_versions(job)))):
         view = views.job(job, shares=False)
         if view is None or (job != newest and view.state in ENDED and not view.frames_done):
             continue
@@ -181,12 +192,11 @@ def _job_ids(node: Node, requests: RequestService) -> dict[JobId, JobId]:
 def _named(node: Node, requests: RequestService, text: str, *, for_frames: bool) -> list[JobId]:
     """A job passes its name on to the job that replaces it. Its frames stay the shot's own unless an update is waiting."""
     views = node.jobs
-    jobs = views.jobs()
 
     def newest(found: Iterable[JobId]) -> list[JobId]:
         return list(dict.fromkeys(map(views.graph.newest, found)))
 
-    started = _listed_first(node, newest(job for job in jobs if node.directory.job_name(job) == text))
+    started = _listed_first(node, newest(_with_name(node, text)))
     named = [request for request in requests.all_listed() if request.name == text]
     waiting = [request for request in named if request.is_open]
     if for_frames and started:
@@ -197,18 +207,35 @@ def _named(node: Node, requests: RequestService, text: str, *, for_frames: bool)
     return (
         [job for job in (*started, *(request.job for request in waiting)) if job not in created]
         or [request.job for request in named]
-        or newest(job for job in jobs if _is_scene_of(node, job, text) or _is_edit(node, job, text))
+        or newest(_with_longer_name(node, text))
     )
 
 
-def _newest_versions(node: Node, requests: RequestService, jobs: list[JobId]) -> list[JobId]:
-    """A request that waits is the newest version of its shot."""
-    waiting = list(filter(None, map(requests.listed, jobs)))
-    newest = (job for job in jobs if not (requests.listed(job) or node.jobs.graph.newer_versions(job)))
-    return [
-        *(job for job in newest if not any(requests.is_version(request, job) for request in waiting)),
-        *(request.job for request in waiting),
-    ] or jobs
+def jobs_named(node: Node, text: str) -> list[JobId]:
+    """All jobs that a name may refer to, including older versions."""
+    return _with_name(node, text) or _with_longer_name(node, text)
+
+
+def _with_name(node: Node, text: str) -> list[JobId]:
+    return [job for job in node.jobs.jobs() if node.directory.job_name(job) == text]
+
+
+def _with_longer_name(node: Node, text: str) -> list[JobId]:
+    return [job for job in node.jobs.jobs() if _is_scene_of(node, job, text) or _is_edit(node, job, text)]
+
+
+def _one_for_each_shot(
+    node: Node, requests: RequestService, jobs: list[JobId], shots: Sequence[ShotHistory]
+) -> list[JobId]:
+    """Without a history, as for another machine's jobs, only what their submitter has published links the versions."""
+    graph, found = node.jobs.graph, []
+    for shot in shots:
+        offered = {take.id for take in shot.takes if graph.newest(JobId(bytes.fromhex(take.id))) in jobs}
+        if take := named_take(shot, offered):
+            found.append(graph.newest(JobId(bytes.fromhex(take.id))))
+    others = (job for job in jobs if not any(shot.version_of(job.hex()) for shot in shots))
+    found += (job for job in others if requests.listed(job) or not graph.newer_versions(job))
+    return list(dict.fromkeys(found)) or jobs
 
 
 def _is_scene_of(node: Node, job: JobId, text: str) -> bool:

@@ -32,7 +32,7 @@ from mesh.sched.view_types import JobView
 from mesh.services.file_chunks import file_chunks
 from mesh.services.frame_files import FrameNotRendered
 from mesh.services.movies.service import playable_movie
-from mesh.services.previews.downloads import FileStart, FrameFiles, only_bytes, zipped
+from mesh.services.previews.downloads import FileStart, FileStream, FrameFiles, only_bytes, zipped
 from mesh.services.previews.evidence import FrameEvidence
 from mesh.services.previews.interface import FrameDownload, FramePicture
 from mesh.services.previews.logs import frame_log, whole_log
@@ -172,7 +172,16 @@ class NodePreviews:
         return FrameDownload(files.archive_name(frame), zipped(first, stream))
 
     async def archive(self, job: JobId, frames: str, formats: Sequence[str]) -> FrameDownload:
-        """Raises NothingToDownload, ResultsNotHere, BadFrameSet, NoneOfItsFrames and the errors of `FrameFiles`."""
+        """Raises NothingToDownload, and the errors of `files`."""
+        stream, view = await self.files(job, frames, formats), self._view(job)
+        first = await anext(stream, None)
+        if first is None:
+            raise NothingToDownload(name=view.manifest.name)
+        name = FrameFiles(self._node, self._previews, view, formats).archive_name()
+        return FrameDownload(name, zipped(first, stream))
+
+    async def files(self, job: JobId, frames: str, formats: Sequence[str]) -> FileStream:
+        """Those of the finished frames. Raises ResultsNotHere, BadFrameSet, NoneOfItsFrames and the errors of `FrameFiles`."""
         view, manifest = self._view(job), self._watch(job)
         files = FrameFiles(self._node, self._previews, view, formats)
         chosen = select_frames(manifest.name, manifest.frames, frames) if frames else manifest.frames
@@ -182,11 +191,7 @@ class NodePreviews:
             raise ResultsNotHere(
                 name=manifest.name, command=JobRef(job, manifest.name).collect().placed_command
             )
-        stream = files.of(filter(None, map(ledger.finished, chosen)))
-        first = await anext(stream, None)
-        if first is None:
-            raise NothingToDownload(name=manifest.name)
-        return FrameDownload(files.archive_name(), zipped(first, stream))
+        return files.of(filter(None, map(ledger.finished, chosen)))
 
     def _rendering_frames(self, job: JobId, ledger: FrameLedger) -> tuple[str, tuple[RenderingFrame, ...]]:
         """Every open page asks twice a second, so a long list is reused for a time that grows with its length."""

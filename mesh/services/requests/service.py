@@ -24,7 +24,7 @@ from mesh.node.errors import UnknownJob
 from mesh.node.journal.writer import unix_ms
 from mesh.node.runtime import Node
 from mesh.services.requests import views
-from mesh.services.requests.dependencies import FULL_ID, Dependencies, is_version
+from mesh.services.requests.dependencies import FULL_ID, Dependencies
 from mesh.services.requests.errors import (
     AttemptObsolete,
     NotBegun,
@@ -92,12 +92,6 @@ class RequestService:
     def problems(self) -> Iterator[Problem]:
         """Yield what the open requests wait for."""
         return filter(None, map(waiting_problem, self._store.open_requests()))
-
-    def is_version(self, request: Request, job: JobId) -> bool:
-        status = self._jobs.status(job)
-        if status is None or status.submitter_node != self._node.me.hex():
-            return False
-        return is_version(request, status.name, status.destination)
 
     def update_outcome(self, text: str) -> ShotPlan:
         """Raises UnknownJob."""

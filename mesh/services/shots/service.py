@@ -107,11 +107,11 @@ class ShotService:
 
     def _answer(self, shots: Iterable[ShotStatus], *, is_visitor: bool) -> ShotList:
         return ShotList(
-            tuple(map(_for_visitor, shots) if is_visitor else shots), other_submitters(self._status())
+            tuple(map(for_visitor, shots) if is_visitor else shots), other_submitters(self._status())
         )
 
 
-def _for_visitor(shot: ShotStatus) -> ShotStatus:
+def for_visitor(shot: ShotStatus) -> ShotStatus:
     """A visitor knows a destination only from the jobs on the farm, and never learns where a job file or a scene is."""
     has_jobs = any(version.jobs for version in shot.versions)
     return replace(

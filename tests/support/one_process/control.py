@@ -91,7 +91,7 @@ class _Server:
         with self.state.entered(), trio.CancelScope() as request, suppress(MeshError):
             self.requests.add(request)
             try:
-                return await route.handler(call)
+                return await route.handler(await call.with_shots(route.path))
             finally:
                 self.requests.remove(request)
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import astuple, replace
 from fractions import Fraction
@@ -45,6 +45,9 @@ from mesh.scenes.pack import SceneFile as LocalFile
 if TYPE_CHECKING:
     from mesh.media.movie_frames import MovieTimeline
 
+FrameFinder = Callable[[ApiClient, str, str], FrameSource]
+"""Finds the frames that a word and a frame set stand for."""
+
 _MAX_REELS = 500
 _APERTURE_IGNORED = (
     "the movie's clean aperture of {}x{} is ignored, so the package shows edges that some players hide. "
@@ -83,6 +86,7 @@ def check_package(
     *,
     planned: FrameSource | None = None,
     variables: Mapping[str, str] = NO_VARIABLES,
+    find_frames: FrameFinder = job_frames,
 ) -> CheckedPackage:
     """`client` is needed only if the source is a job, or `planned` if that job is not submitted yet.
     `variables` are those of the user, for an OpenColorIO configuration.
@@ -95,7 +99,7 @@ def check_package(
     with mistakes:
         request.metadata.check(is_imf=request.is_imf)
     with mistakes, _reworded():
-        source, movie = _find_source(request, client, planned)
+        source, movie = _find_source(request, client, planned, find_frames)
         source = _with_options(source, request, variables)
         source.check()
         original = _read_original(request)
@@ -132,7 +136,7 @@ def _reworded() -> Iterator[None]:
 
 
 def _find_source(
-    request: PackageRequest, client: ApiClient | None, planned: FrameSource | None
+    request: PackageRequest, client: ApiClient | None, planned: FrameSource | None, find_frames: FrameFinder
 ) -> tuple[FrameSource, MovieTimeline | None]:
     path = Path(request.source)
     if planned is not None:
@@ -146,7 +150,7 @@ def _find_source(
         return _movie_frames(path, request.frames, request.overrides)
     if client is None or isinstance(request.source, Path):
         raise BadPackageRequest(reason=f"{path} is neither a folder nor a movie. Check its name")
-    return job_frames(client, request.source, request.frames), None
+    return find_frames(client, request.source, request.frames), None
 
 
 def _with_options(source: FrameSource, request: PackageRequest, variables: Mapping[str, str]) -> FrameSource:
@@ -164,7 +168,9 @@ def _with_options(source: FrameSource, request: PackageRequest, variables: Mappi
             "other nodes cannot read the --ocio file. Collect the frames as EXR, and package their folder"
         )
         raise BadPackageRequest(reason=reason)
-    if source.job:  # the planner has checked that of a job that is not submitted yet
+    if source.job or (
+        source.files and not source.descriptions
+    ):  # the planner checks a job that is not submitted yet
         check_colorspace(request.overrides, look)
     return source
 

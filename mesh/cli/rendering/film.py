@@ -1,0 +1,80 @@
+"""Finds the frames for `mesh encode film.toml`, and names the shots that are stale or incomplete."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+from pathlib import Path
+
+import click
+
+from mesh.cli.rendering.source import scratch_folder
+from mesh.cli.shared.common import telling
+from mesh.control.client import Client
+from mesh.errors import ExitCode, MeshError
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.checking import ShotCheck
+from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.facts import frames_in
+from mesh.jobs.shots.film_source import joined_shots
+from mesh.jobs.shots.history import ShotHistory
+from mesh.jobs.shots.loading import ShotLoader
+from mesh.jobs.shots.movie_source import source_of_files
+from mesh.jobs.shots.whole import ShotIncomplete, WholeShot, whole_shot
+from mesh.media.description import SourceOverrides
+from mesh.model.problems.fix import command_line
+from mesh.model.shots import ShotState, ShotStatus
+from mesh.model.words import harmless, listed
+
+
+class FilmIncomplete(MeshError):
+    """No movie is made of {film}, because frames of {shots} are missing."""
+
+    kind = "ShotIncomplete"
+    exit_code = ExitCode.FRAMES_FAILED
+
+
+def film_frames(
+    client: Client, file: Path, frames: str, overrides: SourceOverrides
+) -> tuple[FrameSource, ExitCode]:
+    """Return the film's frames, and the exit code for a movie of them. Raises FilmIncomplete, BadJobFile and NoMovieFrames."""
+    jobs = client.status().jobs
+    caller = Caller(client.paths, lambda _spec: nullcontext(client), working=telling)
+    with ShotCheck(caller, jobs, is_owner=True) as check:
+        rows = check.film(file)
+    check.mistakes.tell()
+    histories = {shot.address.id: shot for shot in ShotLoader(Records(client.paths), jobs).all()}
+    update = command_line(("submit", str(file), "--update"))
+    shots, incomplete, code = [], [], ExitCode.DONE
+    for row in rows:
+        try:
+            shots.append(_finished_shot(client, row, histories.get(row.shot), update))
+        except ShotIncomplete as error:
+            incomplete.append(row.name)
+            click.echo(harmless(str(error)), err=True)
+            continue
+        if row.state is not ShotState.UP_TO_DATE:
+            code = ExitCode.FRAMES_FAILED
+            click.echo(harmless(f"Warning: {_why_not_current(row, update)}"), err=True)
+    if incomplete:
+        raise FilmIncomplete(film=file.name, shots=listed(incomplete))
+    with telling("Reading the shots."):
+        sources = [source_of_files(client, shot, scratch_folder(), overrides) for shot in shots]
+    return joined_shots(file.stem, sources, frames), code
+
+
+def _finished_shot(client: Client, row: ShotStatus, history: ShotHistory | None, update: str) -> WholeShot:
+    """Raises ShotIncomplete."""
+    if history is None or history.current is None:
+        gaps = "this machine has not rendered it"
+        raise ShotIncomplete(name=row.name, gaps=gaps, remedy=f"Complete it with: {update}")
+    shot = whole_shot(client, history, stated=frames_in(row.frames))
+    shot.check_complete(is_finished=True)
+    return shot
+
+
+def _why_not_current(row: ShotStatus, update: str) -> str:
+    reason = f": {row.reason}" if row.reason else ""
+    if row.state is ShotState.STALE:
+        return f"{row.name} is stale{reason}. Update it with: {update}"
+    return f"{row.name} may be stale, because its state is {row.state.value}{reason}."

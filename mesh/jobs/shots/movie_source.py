@@ -1,0 +1,192 @@
+"""A whole shot as the source of a movie or a package. Those read one job, so the frames of several are passed as files."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+from mesh.api.bodies.core import JobDetail, JobPlan
+from mesh.api.client import ApiClient
+from mesh.api.convert import BadValue, from_json
+from mesh.engines.movie_options import frame_name
+from mesh.engines.output.writer_client import WriterClient
+from mesh.engines.playback import Playback
+from mesh.errors import storage_error
+from mesh.jobs.kinds.movie.describing import describe_images
+from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, job_frames, planned_frames
+from mesh.jobs.kinds.movie.submitting import view_files
+from mesh.jobs.results.collection import Collector
+from mesh.jobs.results.outputs import OutputPattern
+from mesh.jobs.results.shot_facts import ShownAs
+from mesh.jobs.shots.facts import Take
+from mesh.jobs.shots.whole import DeliveredFile, WholeShot, named_frames
+from mesh.media.description import NO_OVERRIDES, SourceOverrides
+from mesh.media.settings import ViewTransform
+from mesh.model.frames import frames_in_words
+from mesh.model.ids import Digest
+from mesh.model.look import Look
+from mesh.model.status import JobState
+from mesh.model.traits import Picture
+from mesh.scenes.pack import SceneFile as LocalFile
+
+_LOST_VIEW = "the scene's view transform has left the farm with its jobs. Choose a view with --view or --ocio"
+
+
+def named_source(
+    client: ApiClient,
+    text: str,
+    frames: str,
+    *,
+    scratch: Callable[[], Path],
+    overrides: SourceOverrides = NO_OVERRIDES,
+    is_private: bool = False,
+    on_wait: Callable[[str], None] | None = None,
+) -> FrameSource:
+    """Like `job_frames`, but a name means the whole shot. The other arguments are those of `source_of_files`.
+
+    A shot of several jobs needs all its frames first. `on_wait` is told about those that still render. Without it they are refused.
+    """
+    shot = named_frames(client, text, frames, may_name_paths=not is_private)
+    if shot is None:
+        return job_frames(client, text, frames)
+    if job := shot.only_job:
+        source = job_frames(client, job.id, shot.selection(job, shot.frames))
+        return replace(source, whole=(shot.all_frames[0], shot.all_frames[-1]))
+    shot.check_complete(is_finished=on_wait is None)
+    if on_wait and shot.unfinished:
+        on_wait(f"Waiting for {frames_in_words(shot.unfinished)} of {shot.name}.")
+    return source_of_files(client, shot, scratch(), overrides, is_private=is_private)
+
+
+def source_of_files(
+    client: ApiClient, shot: WholeShot, work: Path, overrides: SourceOverrides, *, is_private: bool = False
+) -> FrameSource:
+    """Frames that have no intact file are fetched into the empty folder `work`, which waits for those that still render.
+
+    A process of the node `is_private`: it decodes no image, and reads only copies that match their receipts.
+    Raises ShotIncomplete and NoMovieFrames.
+    """
+    scene = recorded_scene(shot)
+    if job := job_with_scene(shot, scene):
+        plan = client.plan(job.id)
+        scene = scene_of_job(client.job(job.id), plan, lambda blob: b"".join(client.get_blob(blob, job.id)))
+        scene = replace(scene, config_files=view_files(client, scene, work))
+    paths = {}
+    for frame in shot.frames:
+        if file := delivered_picture(shot, frame):
+            paths[frame] = private_copy(shot, file, work) if is_private else file.path
+    for take, frames in shot.frames_by_job(frame for frame in shot.frames if frame not in paths).items():
+        paths |= _fetch(client, shot, take, frames, work)
+    if lacking := [frame for frame in shot.frames if frame not in paths]:
+        raise shot.incomplete(lacking)
+    if is_private or (scene is not None and not _needs_view(shot, scene)):
+        return with_files(shot, scene, paths)
+    descriptions = describe_images([paths[frame] for frame in shot.frames], overrides)
+    first = descriptions[0]
+    scene = scene or FrameSource(shot.name, (), Picture(*first.size), first.rate)
+    return replace(with_files(shot, scene, paths), view=ViewTransform(), descriptions=descriptions)
+
+
+def _needs_view(shot: WholeShot, scene: FrameSource) -> bool:
+    """Whether the frames hold light, but the scene does not say how to show it. They are then read as a folder's are."""
+    return _has_lost_view(scene) or (not shot.renderer_files and picture_ending(shot) == ".exr")
+
+
+def _has_lost_view(scene: FrameSource) -> bool:
+    return bool(scene.view.files) and scene.job is None
+
+
+def recorded_scene(shot: WholeShot) -> FrameSource | None:
+    """The size, rate and view of the frames, without any frame. Recipes up to 0.5.0 do not have them."""
+    for take in reversed(shot.version.takes):
+        with suppress(BadValue):
+            shown = from_json(ShownAs, take.recipe.scan.get("shown_as") if take.recipe else None)
+            rate = Fraction(*shown.rate) if shown.rate else None
+            playback = Playback(rate, pixel_aspect=shown.pixel_aspect)
+            return FrameSource(shot.name, (), Picture(*shown.size), view=shown.view).played(playback)
+    return None
+
+
+def job_with_scene(shot: WholeShot, recorded: FrameSource | None) -> Take | None:
+    """The job to ask about the scene, if the recipe is not enough. Only a job has the lookup table of a view."""
+    if recorded is not None and not recorded.view.files:
+        return None
+    return next((take for take in reversed(shot.version.takes) if take.status), None)
+
+
+def scene_of_job(detail: JobDetail, plan: JobPlan, read_blob: Callable[[Digest], bytes]) -> FrameSource:
+    """Like `recorded_scene`. It does not matter whether the job has all its frames."""
+    running = replace(detail, status=replace(detail.status, state=JobState.RUNNING))
+    return planned_frames(running, plan, "", read_blob)
+
+
+def picture_ending(shot: WholeShot) -> str:
+    """Of the file that a movie shows. A PNG of the built-in renderer has the shot's look, so it is preferred."""
+    if shot.renderer_files:
+        return shot.renderer_files[0][1:]
+    return ".exr" if shot.newest.endings == (".exr",) else ".png"
+
+
+def delivered_picture(shot: WholeShot, frame: int) -> DeliveredFile | None:
+    """None while the frame's job is unfinished, because it may be rendering the frame again."""
+    if frame in shot.jobs and shot.jobs[frame].is_under_way:
+        return None
+    ending = picture_ending(shot).lower()
+    return next((file for file in shot.files(frame) if file.name.lower() == file.base.lower() + ending), None)
+
+
+def private_copy(shot: WholeShot, file: DeliveredFile, work: Path) -> Path:
+    """Raises ShotIncomplete and StorageFailed."""
+    target = work / f"{file.receipt.frame}{file.path.suffix}"
+    try:
+        if not file.copy_to(target):
+            raise shot.incomplete([file.receipt.frame])
+    except OSError as error:
+        raise storage_error(error, file.path.name) from error
+    return target
+
+
+def _fetch(
+    client: ApiClient, shot: WholeShot, job: Take, frames: Sequence[int], work: Path
+) -> dict[int, Path]:
+    ending = picture_ending(shot)
+    endings = tuple(file[1:] for file in shot.renderer_files) or (ending,)
+    pattern = OutputPattern(work / job.id, "frame.####", endings)
+    pattern.folder.mkdir()
+    destination = client.delivery(job.id).destination
+    look = destination.look if destination else Look()
+    with WriterClient() as writer:
+        collector = Collector(client, writer, job.id, frames, pattern, work, look, until_job_ends=False)
+        for _ in collector.run():
+            pass
+    return {frame: pattern.files(frame)[0] for frame in collector.frames_written}
+
+
+def with_files(shot: WholeShot, scene: FrameSource | None, paths: Mapping[int, Path]) -> FrameSource:
+    """Raises NoMovieFrames if nothing says how the frames are shown."""
+    if scene is None:
+        reason = "its jobs have left the farm, and their size was not recorded. Use the command on the node's machine"
+        raise NoMovieFrames(name=shot.name, reason=reason)
+    extension, view, warnings = Path(f"*{picture_ending(shot)}").suffix.lower(), scene.view, shot.warnings
+    if _has_lost_view(scene):
+        view, warnings = replace(view, table=""), (*warnings, _LOST_VIEW)
+    elif not shot.renderer_files:
+        view = ViewTransform(Look().view) if extension == ".exr" else ViewTransform()
+    files = (
+        LocalFile(frame_name(at, extension), paths[frame], paths[frame].stat().st_size)
+        for at, frame in enumerate(shot.frames)
+    )
+    return replace(
+        scene,
+        name=shot.name,
+        frames=shot.frames,
+        picture=Picture(*scene.size, files=(f"*{extension}",)),
+        view=view,
+        job=None,
+        files=tuple(files),
+        whole=(shot.all_frames[0], shot.all_frames[-1]),
+        warnings=warnings,
+    )

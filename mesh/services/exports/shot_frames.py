@@ -1,0 +1,132 @@
+"""Makes a zip or a movie of a whole shot, from its jobs and from the delivered files that match their receipts."""
+
+from __future__ import annotations
+
+from collections.abc import AsyncGenerator, Sequence
+from contextlib import aclosing, asynccontextmanager
+from functools import partial
+from itertools import groupby
+from pathlib import Path
+
+import trio
+
+from mesh.api.bodies.movies import MovieJobs, MovieRequest
+from mesh.jobs.results.outputs import Format, OutputPattern, parse_output
+from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.copying import files_in_formats
+from mesh.jobs.shots.facts import Take
+from mesh.jobs.shots.history import ShotHistory
+from mesh.jobs.shots.movie_source import delivered_picture, picture_ending, private_copy
+from mesh.jobs.shots.whole import WholeShot, partial_jobs
+from mesh.model.frames import format_frames
+from mesh.model.ids import JobId
+from mesh.node.runtime import Node
+from mesh.services.farm import Farm
+from mesh.services.file_chunks import file_chunks
+from mesh.services.movies.submitting import MovieSubmitter
+from mesh.services.previews.downloads import FileStart, FileStream, zipped
+from mesh.services.previews.interface import FrameDownload
+from mesh.services.previews.service import NodePreviews, NothingToDownload
+from mesh.services.projects.service import remove_folder
+from mesh.system import files
+from mesh.system.staging import new_folder
+
+
+class ShotFrames:
+    """The methods raise ShotIncomplete, and the errors of the same request for one job."""
+
+    def __init__(self, node: Node, farm: Farm, previews: NodePreviews) -> None:
+        self._node, self._farm, self._previews = node, farm, previews
+
+    async def archive(self, history: ShotHistory, frames: str, formats: Sequence[str]) -> FrameDownload:
+        """As for one job, frames that are still being rendered are left out."""
+        shot = await self._whole(history, frames)
+        if job := shot.only_job:
+            return await self._previews.archive(_id(job), shot.selection(job, shot.frames), formats)
+        await trio.to_thread.run_sync(shot.check_complete, abandon_on_cancel=True)
+        pattern = _pattern(shot, formats)
+        for frame in shot.frames:
+            if formats and frame not in shot.jobs:  # it must fail before the first byte is sent
+                files_in_formats(shot, frame, pattern.endings)
+        stream = self._files(shot, pattern, formats)
+        if (first := await anext(stream, None)) is None:
+            raise NothingToDownload(name=shot.name)
+        return FrameDownload(f"{pattern.stem.removesuffix('.####')}.zip", zipped(first, stream))
+
+    async def movie(self, history: ShotHistory, request: MovieRequest, sounds: Sequence[Path]) -> MovieJobs:
+        shot, submitter = await self._whole(history, request.frames), MovieSubmitter(self._node, self._farm)
+        if job := shot.only_job:
+            return await submitter.submit(_id(job), request, sounds, shot.selection(job, shot.frames))
+        await trio.to_thread.run_sync(partial(shot.check_complete, is_finished=True), abandon_on_cancel=True)
+        async with self._scratch() as work:
+            paths = {frame: await self._picture(shot, frame, work) for frame in shot.frames}
+            return await submitter.submit_files(shot, paths, request, sounds)
+
+    async def _whole(self, history: ShotHistory, frames: str) -> WholeShot:
+        rendered = {job: self._farm.job(JobId(bytes.fromhex(job))).done for job in partial_jobs(history)}
+        find = partial(WholeShot, history, Records(self._node.paths), rendered, frames, may_name_paths=False)
+        return await trio.to_thread.run_sync(find, abandon_on_cancel=True)
+
+    async def _files(self, shot: WholeShot, pattern: OutputPattern, formats: Sequence[str]) -> FileStream:
+        for job, run in groupby(shot.frames, shot.jobs.get):
+            if job is None:
+                stream = self._delivered(shot, list(run), pattern, pattern.endings if formats else ())
+            else:
+                stream = await self._previews.files(_id(job), format_frames(run), formats)
+            async with aclosing(stream):
+                async for item in stream:
+                    yield item
+
+    async def _delivered(
+        self, shot: WholeShot, frames: Sequence[int], pattern: OutputPattern, endings: Sequence[str]
+    ) -> FileStream:
+        """Each file is copied first, so that no byte leaves the machine before all of them have matched the receipt."""
+        async with self._scratch() as work:
+            for frame in frames:
+                for file in files_in_formats(shot, frame, endings) if endings else shot.files(frame):
+                    copy = await trio.to_thread.run_sync(private_copy, shot, file, work)
+                    yield FileStart(file.name_for(pattern.file_name(frame)), copy.stat().st_size)
+                    async with aclosing(file_chunks(copy)) as chunks:
+                        async for chunk in chunks:
+                            yield chunk
+                    await trio.to_thread.run_sync(files.remove, copy)
+
+    async def _picture(self, shot: WholeShot, frame: int, work: Path) -> Path:
+        """Write the file of a frame that a movie shows into `work`."""
+        if file := await trio.to_thread.run_sync(delivered_picture, shot, frame):
+            return await trio.to_thread.run_sync(private_copy, shot, file, work)
+        if frame not in shot.jobs:
+            raise shot.incomplete([frame])
+        ending = picture_ending(shot)
+        formats = () if shot.renderer_files else (ending[1:],)
+        name, target = _pattern(shot, formats).file_name(frame) + ending, work / f"{frame}{ending}"
+        stream, is_wanted = await self._previews.files(_id(shot.jobs[frame]), str(frame), formats), False
+        async with aclosing(stream), await trio.open_file(target, "wb") as output:
+            async for item in stream:
+                if isinstance(item, FileStart):
+                    is_wanted = item.name == name
+                elif is_wanted:
+                    await output.write(item)
+        if not target.stat().st_size:
+            raise shot.incomplete([frame])
+        return target
+
+    @asynccontextmanager
+    async def _scratch(self) -> AsyncGenerator[Path, None]:
+        parent = self._node.paths.spool / "exports"  # the export service empties it when the node starts
+        parent.mkdir(parents=True, exist_ok=True)
+        folder = new_folder(parent)
+        try:
+            yield folder
+        finally:
+            with trio.CancelScope(shield=True):
+                await remove_folder(folder)
+
+
+def _pattern(shot: WholeShot, formats: Sequence[str]) -> OutputPattern:
+    chosen = [Format(name) for name in dict.fromkeys(formats)]
+    return parse_output(None, shot.name, chosen, len(shot.all_frames), shot.renderer_files)
+
+
+def _id(job: Take) -> JobId:
+    return JobId(bytes.fromhex(job.id))

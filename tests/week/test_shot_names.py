@@ -1,0 +1,262 @@
+"""A name means the whole shot, whichever jobs have made its frames, and also after they have left the farm."""
+
+from __future__ import annotations
+
+import json
+import shlex
+import sys
+from contextlib import closing
+from io import BytesIO
+from zipfile import ZipFile
+
+import pytest
+
+from mesh.errors import ExitCode, MeshError
+from mesh.model.status import JobState
+from tests.support.web_requests import WebUser
+from tests.week.farm import virtual_farm
+from tests.week.film import Film
+from tests.week.film_rules import settle
+from tests.week.film_steps import edit, run, submit
+from tests.week.model import DESK
+from tests.week.studio import content_of
+from tests.week.waiting import rows, send, succeed, until
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with virtual_farm(tmp_path_factory.mktemp("names")) as running:
+        yield running
+
+
+@pytest.fixture
+def film(farm):
+    with closing(Film(farm, "local")) as studio:
+        farm.set_conditions(0, ())
+        yield studio
+
+
+def update(film, length, *flags, shot="hall"):
+    """Return the newest job."""
+    film.set_length(shot, length)
+    code, output = submit(film, [shot], "--update", *flags)
+    assert code == 0, output
+    return rows(film, shot)[0]
+
+
+def lengthened(film):
+    update(film, 2)
+    update(film, 4)
+
+
+def repaired(film):
+    succeed(film, "delete", update(film, 4).job)
+    film.delete("out/hall/hall.0002.png")
+    update(film, 4)
+
+
+def expired(film):
+    succeed(film, "delete", update(film, 2).job, update(film, 4).job)
+
+
+def mixed(film):
+    """Only frame 2 has the scene's last change."""
+    update(film, 4)
+    edit(film, "hall")
+    update(film, 4, "--frames", "2")
+
+
+def delivered(film, shot="hall"):
+    return frames_in(film.folder / "out" / shot, shot)
+
+
+def frames_in(folder, shot="hall"):
+    return tuple(content_of(file.read_bytes()) for file in sorted(folder.glob(f"{shot}.*.png")))
+
+
+def encode(film, source, *flags):
+    movie = film.folder / "cut.mp4"
+    code, output = run(film, DESK, "encode", source, "-o", movie, "--fps", 24, "--overwrite", *flags)
+    return code, output, content_of(movie.read_bytes()) if movie.exists() else None
+
+
+def unzipped(answer):
+    assert answer.status == 200, answer.body
+    with ZipFile(BytesIO(answer.body)) as archive:
+        return tuple(content_of(archive.read(name)) for name in archive.namelist())
+
+
+def run_proposal(film, output):
+    succeed(film, *shlex.split(output.partition(" it with: mesh ")[2].splitlines()[0]))
+
+
+@pytest.mark.parametrize("history", [lengthened, repaired, expired])
+def test_a_name_means_the_whole_shot(film, history):
+    for recipe in film.client(DESK).paths.recipes.glob("*.recipe"):  # a route cannot choose among namesakes
+        recipe.unlink()
+    history(film)
+    whole = delivered(film)
+    assert len(whole) == 4
+
+    assert json.loads(succeed(film, "show", "hall", "--json"))["shot"]["frames"] == "1-4"
+    assert "1-4" in succeed(film, "show", "hall")
+    succeed(film, "collect", "hall", "-o", film.folder / "copy")
+    assert frames_in(film.folder / "copy") == whole
+    assert run(film, DESK, "collect", "hall", "-o", film.folder / "copy")[0] == ExitCode.REFUSED
+    succeed(film, "collect", "hall", "-o", film.folder / "copy", "--skip-existing")
+    succeed(film, "collect", "hall", "-o", film.folder / "part", "--frames", "2-3")
+    assert frames_in(film.folder / "part") == whole[1:3]
+    files = film.client(DESK).collect("hall", film.folder / "script")
+    assert tuple(content_of(file.read_bytes()) for file in files) == whole
+    assert unzipped(WebUser.of(film.client(DESK), "viewer").get("/v1/jobs/hall/frames.zip")) == whole
+    code, output, movie = encode(film, "hall")
+    assert (code, movie) == (0, whole), output
+    assert "4 frames" in succeed(film, "package", "hall", "--imf", film.folder / "imf", "--fps", 24)
+    assert "up to date" in succeed(film, "shots", "hall")
+
+
+def test_an_id_means_one_job(film):
+    lengthened(film)
+    job = rows(film, "hall")[0]
+    succeed(film, "collect", job.short, "-o", film.folder / "copy")
+    assert frames_in(film.folder / "copy") == encode(film, job.short)[2] == delivered(film)[2:]
+    assert json.loads(succeed(film, "show", job.short, "--json"))["shot"] is None
+    assert json.loads(succeed(film, "show", "hall", "--json"))["status"]["job"] == job.job
+
+
+def test_a_frame_rate_is_assumed_only_for_a_movie_without_subtitles(film):
+    update(film, 2)
+    assert "24 is assumed" in succeed(film, "encode", "hall", "-o", film.folder / "silent.mp4")
+    text = film.save("hall.srt", "1\n00:00:00,000 --> 00:00:00,050\nHello\n")
+    code, output = run(film, DESK, "encode", "hall", "-o", film.folder / "timed.mp4", "--subtitles", text)
+    assert (code, "Specify it with --fps" in output) == (ExitCode.USAGE, True), output
+
+
+def test_lost_files_come_back_from_every_job_of_the_shot(film):
+    lengthened(film)
+    whole = delivered(film)
+    film.delete("out/hall/hall.0001.png")
+    film.delete("out/hall/hall.0004.png")
+    assert encode(film, "hall")[::2] == (0, whole)
+    succeed(film, "collect", "hall", "--deliver")
+    until(film, lambda: delivered(film) == whole)
+
+
+def test_frames_of_different_versions_are_never_joined(film):
+    mixed(film)
+    copy = film.folder / "copy"
+    for code, output in (
+        encode(film, "hall")[:2],
+        run(film, DESK, "package", "hall", "--imf", film.folder / "imf", "--fps", 24),
+        run(film, DESK, "collect", "hall", "-o", copy),
+    ):
+        assert (code, "only an older version has frames 1" in output) == (1, True), output
+    assert frames_in(copy) == delivered(film)[1:2]
+    assert not (film.folder / "cut.mp4").exists()
+    with pytest.raises(MeshError, match="incomplete"):
+        film.client(DESK).collect("hall", film.folder / "script")
+
+    run_proposal(film, output)
+    assert encode(film, "hall")[::2] == (0, delivered(film))
+
+
+@pytest.mark.parametrize(
+    ("damage", "gap"), [(Film.delete, "neither the farm"), (Film.retouch, "have changed")]
+)
+def test_a_movie_skips_no_frame(film, damage, gap):
+    expired(film)
+    damage(film, "out/hall/hall.0004.png")
+    code, output, movie = encode(film, "hall")
+    assert (code, gap in output, "frame 4" in output, movie) == (1, True, True, None), output
+
+
+def test_a_newer_version_folder_counts_after_its_job_has_left(film):
+    flags = ("--update", "--new-version")
+    assert submit(film, ["hall"], *flags)[0] == 0
+    edit(film, "hall")
+    assert submit(film, ["hall"], *flags)[0] == 0
+    succeed(film, "delete", rows(film, "hall")[0].job)
+    assert encode(film, "hall")[::2] == (0, frames_in(film.folder / "out/hall/v002"))
+
+
+def test_a_shot_of_several_jobs_is_not_encoded_in_the_background_before_it_is_finished(film):
+    update(film, 2)
+    update(film, 4, "--deliver", "--paused")
+    code, output, _ = encode(film, "hall", "--detach")
+    assert (code, "has not finished frames 3" in output) == (1, True), output
+    succeed(film, "resume", "hall")
+    code, output, movie = encode(film, "hall")
+    settle(film)
+    assert (code, movie) == (0, delivered(film)), output
+
+
+# --- films ------------------------------------------------------------------------------------------------
+
+
+def job_file(film):
+    return film.save(".film.toml", film.job_file([film.shots["van"], film.shots["hall"]]))
+
+
+def test_a_film_is_one_movie_of_its_shots_in_order(film):
+    repaired(film)
+    update(film, 2, shot="van")
+    whole = delivered(film, "van") + delivered(film)
+    code, output, movie = encode(film, job_file(film))
+    assert (code, movie) == (0, whole), output
+    assert encode(film, job_file(film), "--frames", "2-3")[::2] == (0, whole[1:3])
+
+    edit(film, "hall")
+    code, output, movie = encode(film, job_file(film))
+    assert (code, "hall is stale" in output, "van is" in output, movie) == (1, True, False, whole), output
+    run_proposal(film, output)
+    assert encode(film, job_file(film))[::2] == (0, delivered(film, "van") + delivered(film))
+
+
+def test_a_film_names_all_its_incomplete_shots(film):
+    update(film, 2)
+    film.set_length("hall", 3)
+    code, output, movie = encode(film, job_file(film))
+    assert (code, "van is incomplete" in output, "hall is incomplete" in output) == (1, True, True), output
+    assert movie is None
+    run_proposal(film, output)
+    assert encode(film, job_file(film))[0] == 0
+
+
+def test_shots_of_different_sizes_are_not_joined(film):
+    text = job_file(film).read_text().replace("64x40", "32x20", 1)
+    file = film.save(".film.toml", text)
+    succeed(film, "submit", file, "--update")
+    code, output, _ = encode(film, file)
+    assert (code, "van and hall differ in their size" in output) == (2, True), output
+
+
+# --- retry ------------------------------------------------------------------------------------------------
+
+
+def test_retry_reaches_every_failed_job_of_the_newest_version(film):
+    film.farm.set_conditions(0, [1, 2])
+    for frames in ("1", "2"):
+        assert submit(film, ["hall"], "--update", "--frames", frames)[0] == 1
+    film.farm.set_conditions(0, ())
+    succeed(film, "retry", "hall")
+    until(film, lambda: len(delivered(film)) == 2)
+
+
+def test_retry_leaves_the_older_job_of_a_shot_whose_update_has_failed(film):
+    film.farm.set_conditions(0, [2])
+    assert submit(film, ["yard"], "--update")[0] == 1
+    (old,) = rows(film, "yard")
+    film.farm.set_conditions(0, ())
+    edit(film, "yard")
+    send(film, "python", "hall", paused=True)
+    send(film, "command", "yard", update=True, after="hall")
+    (film.folder / "yard.txt").unlink()
+    succeed(film, "resume", "hall")
+    until(film, lambda: any(job.is_request and job.state is JobState.FAILED for job in rows(film, "yard")))
+
+    _, output = run(film, DESK, "retry", "yard")
+
+    assert film.client(DESK).job(old.job).status.frames_failed, output
+    assert old.short not in output
