@@ -56,8 +56,10 @@ def test_an_output_that_is_still_being_written(tmp_path, source, waits, frames, 
 
     detail = SimpleNamespace(status=earlier, scene_path=f"{tmp_path}/{source}")
 
+    client = SimpleNamespace(status=lambda: SimpleNamespace(jobs=[earlier]), job=lambda _: detail)
+
     try:
-        _check_no_rival(SimpleNamespace(paths=paths, jobs=lambda: [earlier], job=lambda _: detail), [planned])
+        _check_no_rival(client, Records.of(paths), [planned])
         refusal = ""
     except OutputInUse as error:
         refusal = str(error)

@@ -111,6 +111,16 @@ def test_a_change_that_is_paused_and_then_reverted_renders_nothing(film):
     assert not shot["frames"], shot
 
 
+def test_a_cancelled_change_that_is_reverted_keeps_the_last_version_folder(film):
+    update(film, "--new-version")
+    edit(film, "hall")
+    update(film, "--new-version", "--deliver", "--paused")
+    succeed(film, "cancel", "hall")
+    edit(film, "hall", -1)
+
+    assert update(film, "--new-version") == "hall: up to date\n"
+
+
 def test_the_cut_frames_of_a_shortened_paused_shot_are_not_rendered(film):
     film.set_length("hall", 3)
     update(film, "--deliver", "--paused")

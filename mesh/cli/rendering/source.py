@@ -15,8 +15,8 @@ from mesh.jobs.kinds.movie.looks import takes_look
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
 from mesh.jobs.kinds.package.sounds import SoundSource
+from mesh.jobs.results.drives import is_on_drive
 from mesh.jobs.results.freshness import trace, versions_among
-from mesh.jobs.results.job_index import is_on_drive
 from mesh.jobs.results.recipes import Records
 from mesh.media.sound.plans import SoundPlan
 from mesh.model import words

@@ -7,19 +7,17 @@ import os
 import re
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from dataclasses import replace
 from itertools import chain, permutations
 from pathlib import Path
 from typing import NamedTuple
 
-from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.planning.file_states import FileState, State
+from mesh.jobs.planning.known_jobs import KnownJobs
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.freshness import frame_files
-from mesh.jobs.results.job_index import JobIndex
-from mesh.jobs.results.outputs import OutputPattern, name_key, parse_output
+from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import FileReceipt, real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
@@ -32,7 +30,7 @@ from mesh.jobs.results.shots import (
     shot_address,
     shown_scene,
 )
-from mesh.jobs.results.versions import shot_key, with_versions
+from mesh.jobs.results.versions import with_versions
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import parse_frames
 from mesh.model.status import ENDED, JobState, JobStatus
@@ -71,22 +69,16 @@ class _Occupant(NamedTuple):
 class Namesakes:
     """Serves one request. Each check raises AnotherShot, or returns the jobs that it has found to be of the same shot."""
 
-    def __init__(
-        self, records: Records, owners: Owners, client: ApiClient | None, jobs: Iterable[JobStatus]
-    ) -> None:
-        self._records, self._owners, self._client = records, owners, client
-        unfinished = (
-            job
-            for job in jobs
-            if job.state not in ENDED or (job.delivery in UNDER_WAY and job.state is not JobState.CANCELLED)
-        )
-        self._unfinished = JobIndex(unfinished, lambda job: _sequence(_destination(job)))
+    def __init__(self, records: Records, owners: Owners, jobs: KnownJobs) -> None:
+        self._records, self._owners, self._jobs, self._client = records, owners, jobs, jobs.client
 
     def _unfinished_at(self, requested: ShotIdentity, given: str | Path) -> list[JobStatus]:
         """`given` is the shot's place as the user has named it."""
-        key = _sequence(requested.destination)
-        requests = self._unfinished.requests(key, lambda request: request.name == requested.name)
-        return requests + self._unfinished.jobs(key, requested.destination, given)
+        return [
+            job
+            for job in self._jobs.in_any_version(requested.name, requested.destination, given)
+            if job.state not in ENDED or (job.delivery in UNDER_WAY and job.state is not JobState.CANCELLED)
+        ]
 
     def check_frames(self, job: PlannedJob, today: JobRecipe, files: Iterable[FileState] = ()) -> list[str]:
         """`files` are all results of `Comparison.frame_states`, if the scene can be read."""
@@ -349,21 +341,6 @@ def _requested(job: PlannedJob, today: JobRecipe, destination: str, records: Rec
 
 def _receipts(files: Iterable[FileState]) -> Iterator[FileReceipt]:
     return (file.receipt for file in files if file.receipt and file.state is not State.MISSING)
-
-
-def _destination(job: JobStatus) -> str:
-    """A request that waits for its files has its output as the user gave it, which may be a folder."""
-    stem, extension = os.path.splitext(os.path.basename(job.destination))
-    is_pattern = extension.endswith("}") or ("#" in stem and bool(extension))
-    if job.is_request and not is_pattern:
-        with suppress(MeshError):  # it names a single file
-            return str(parse_output(job.destination, job.name, (), job.frames_total))
-    return job.destination
-
-
-def _sequence(destination: str) -> str:
-    """Leaves out the file extension, which a request does not know while it waits for its scene."""
-    return os.path.splitext(shot_key(real_file(destination)))[0]
 
 
 def _folder_key(destination: str) -> str:

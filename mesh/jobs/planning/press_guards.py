@@ -8,7 +8,6 @@ import time
 from collections.abc import Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
-from functools import partial
 from pathlib import Path
 
 from mesh.api.bodies.core import JobAction
@@ -18,10 +17,10 @@ from mesh.blocks.errors import FileChanged
 from mesh.engines.file_map import is_temporary
 from mesh.errors import MeshError
 from mesh.jobs.planning.caller import StoredRequest
+from mesh.jobs.planning.known_jobs import KnownJobs
 from mesh.jobs.planning.namesakes import AnotherShot
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.freshness import frame_files
-from mesh.jobs.results.job_index import JobIndex
 from mesh.jobs.results.recipes import JobRecipe, Records, are_of_same_shot
 from mesh.jobs.results.shots import ShotIdentity, is_same_scene, paths_of_file
 from mesh.jobs.spec.job_spec import JobSpec
@@ -30,7 +29,7 @@ from mesh.model.frames import parse_frames
 from mesh.model.status import JobState, JobStatus
 from mesh.model.words import listed
 from mesh.system.changes import Stamp, stamp_of
-from mesh.system.real_paths import real_path, without_links
+from mesh.system.real_paths import without_links
 
 _NAMED_FILES = 3
 _STAMPS = "stamps.json"
@@ -61,7 +60,7 @@ def check_press(client: ApiClient, spec: JobSpec, press: StoredRequest, jobs: Se
         _check_same_shot(records, job)
     # The add-on knows the files of one open scene, and has asked about those.
     if spec.scene_output and (spec.is_batch or not spec.snapshot):
-        _check_no_rival(client, jobs)
+        _check_no_rival(client, records, jobs)
         for job in jobs:
             _check_movie_frames(records, job)
 
@@ -86,27 +85,19 @@ def in_terms_of_the_panel(error: MeshError, name: str) -> MeshError:
     return error
 
 
-def _check_no_rival(client: ApiClient, jobs: Sequence[PlannedJob]) -> None:
+def _check_no_rival(client: ApiClient, records: Records, jobs: Sequence[PlannedJob]) -> None:
     """Raises OutputInUse."""
-    records = Records.of(client.paths)
-    writing = (
-        job for job in client.jobs() if job.delivery in UNDER_WAY and job.state is not JobState.CANCELLED
-    )
-    writers = JobIndex(writing, lambda job: real_path(job.destination))
+    known = KnownJobs(client, "")
     for job in jobs:
-        for output in map(str, (job.pattern, *job.parts)):
-            real = real_path(output)
-            requests = writers.requests(real, partial(_has_file_name, os.path.basename(real)))
-            for other in (*writers.jobs(real, real, output), *requests):
-                requested = ShotIdentity(job.name, output, job.scene.scene_paths)
-                theirs = ShotIdentity(other.name, output, _scene_paths(client, records, other))
+        for output in (job.pattern, *job.parts):
+            requested = ShotIdentity(job.name, str(output), job.scene.scene_paths)
+            for other in (*known.at(output), *known.requests_at(output)):
+                if other.delivery not in UNDER_WAY or other.state is JobState.CANCELLED:
+                    continue
+                theirs = ShotIdentity(other.name, str(output), _scene_paths(client, records, other))
                 is_foreign = not is_same_scene(requested, theirs)
                 if is_foreign and (other.part_of or set(parse_frames(other.frames)) & set(job.frames)):
-                    raise OutputInUse(name=other.name, output=output)
-
-
-def _has_file_name(name: str, job: JobStatus) -> bool:
-    return os.path.basename(job.destination) == name
+                    raise OutputInUse(name=other.name, output=str(output))
 
 
 def _check_movie_frames(records: Records, job: PlannedJob) -> None:

@@ -10,8 +10,7 @@ from mesh.jobs.planning.known_jobs import KnownJobs
 from mesh.jobs.planning.namesakes import Namesakes
 from mesh.jobs.planning.shot_requests import states_whole_shot
 from mesh.jobs.planning.update_work import ShotWork
-from mesh.jobs.results.drives import Drives
-from mesh.jobs.results.job_index import is_on_drive
+from mesh.jobs.results.drives import Drives, is_on_drive
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.recipes import Records
 from mesh.model.delivery import UNDER_WAY
@@ -27,7 +26,7 @@ class RenderChoice:
         """`here` are the jobs at the shot's destination."""
         work.superseded += [job.job for job in here if self._gives_way(work, job)]
         work.superseded += self._left_by_move(work)
-        requests = self._jobs.requests_at(work.job.name, work.job.pattern)
+        requests = self._jobs.requests_at(work.job.pattern, work.job.name)
         work.requests = [request for request in requests if self._gives_way(work, request)]
         here = [_once_cancelled(job) if job.job in work.superseded else job for job in here]
         self._find_overtaken(work, here)

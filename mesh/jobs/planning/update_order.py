@@ -22,8 +22,8 @@ from mesh.jobs.planning.needed_drives import NeededDrives
 from mesh.jobs.planning.other_shots import notes_on_other_shots
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.destination import delivered_pattern
+from mesh.jobs.results.drives import is_on_drive
 from mesh.jobs.results.freshness import frame_files
-from mesh.jobs.results.job_index import is_on_drive
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import JobRecipe, Records

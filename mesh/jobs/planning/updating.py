@@ -50,7 +50,7 @@ class Updater:
         self.jobs = KnownJobs(client, caller.stored.id if caller.stored else "")
         self._others = OtherShots(records, resaves, self.jobs.by_id.values())
         self._loader = ShotLoader(records, self.jobs.by_id.values())
-        self._namesakes = Namesakes(records, owners, client, self.jobs.by_id.values())
+        self._namesakes = Namesakes(records, owners, self.jobs)
         self._files = FileSurvey(records, owners, self.jobs)
         self._job_choice = RenderChoice(records, owners, self.jobs, self._namesakes)
         self._part_choice = PartChoice(records, self._files, self.jobs, self._namesakes)
@@ -85,13 +85,14 @@ class Updater:
         )
 
     def has_shot(self, name: str, pattern: OutputPattern, frames: Sequence[int]) -> bool:
-        """Whether a job of this name has written to a destination, or is going to. The folder may have been moved since."""
-        if any(job.name == name for job in self.jobs.at(pattern)) or self.jobs.requests_at(name, pattern):
-            return True
+        """Whether a shot has files in a folder, or a take that still counts. The folder may have been moved since."""
         folder = real_path(pattern.folder)
-        if not self._records.written_by(folder, name):
-            # The first and the last frame are enough, because the comparison of the shot recognises the others.
-            self._files.find_copies(name, pattern, [*frames[:1], *frames[1:][-1:]])
+        if self._records.written_by(folder, name) or self.jobs.requests_at(pattern, name):
+            return True
+        if any(take.folder == folder for take in self._loader.at(name, folder, pattern.stem).standing):
+            return True
+        # The first and the last frame are enough, because the comparison of the shot recognises the others.
+        self._files.find_copies(name, pattern, [*frames[:1], *frames[1:][-1:]])
         return bool(self._records.written_by(folder, name))
 
     def has_scene(self, job: PlannedJob, *, finds_copies: bool) -> bool:
@@ -155,7 +156,7 @@ class Updater:
 
     def _is_waiting(self, job: PlannedJob) -> bool:
         return any(
-            request.job != self.jobs.request for request in self.jobs.requests_at(job.name, job.pattern)
+            request.job != self.jobs.request for request in self.jobs.requests_at(job.pattern, job.name)
         )
 
     def _other_build(self, job: PlannedJob, holders: Iterable[str]) -> str:

@@ -21,7 +21,6 @@ line_log         the file format of receipts and digests
 run_token        identifies one run of the node, from its start to its stop
 mounts           whether an output folder is on a shared volume
 drives           the drives that results were written to, and whether they are mounted
-job_index        finds jobs by their destinations
 shortfall        requested frames that a job lacks, or whose files are obsolete
 outputs          `-o` patterns, and the files that exist already
 destination      the destination that a node gets for a job

@@ -201,3 +201,14 @@ def not_mounted(mount: str, folder: str | Path) -> NotMounted:
 
 def forget_command(mount: str) -> str:
     return forget_drive(mount).placed_command
+
+
+def is_on_drive(drive: str, places: Iterable[str | Path]) -> bool:
+    """Return whether a job's `destination_drive` can hold any of these places. A node of 0.4.0 reports none.
+
+    Give a place by its real path, and also as the user has named it, in case its folder was moved and replaced by a link.
+    """
+    mount = os.path.join(name_key(drive), "")
+    return not drive or any(
+        os.path.join(name_key(os.path.abspath(place)), "").startswith(mount) for place in places
+    )
