@@ -298,3 +298,22 @@ def test_a_viewer_sees_no_folder_and_causes_one_check_at_a_time(film, checks):
     time.sleep(service.REST_SECONDS + 1)  # on the virtual clock
     viewer.get("/v1/shots/checked")
     assert checks == ["", ""]
+
+
+def test_the_node_lists_a_deleted_project_only_until_a_check_has_missed_it(film, checks):
+    def submit_project():
+        film.save("gone/hall.txt", "1")
+        succeed(film, "submit", film.save("gone/film.toml", entry), "--update")
+
+    entry = film.job_file([film.shots["hall"]]).replace('with = "lib/chair.txt"', "")
+    client = film.client(DESK)
+    submit_project()
+    delete_jobs(film)
+    shutil.rmtree(film.folder / "gone")
+    assert [shot.name for shot in client.shots().shots] == ["hall"]
+
+    assert not client.check_shots().shots
+    assert not client.shots().shots
+
+    submit_project()
+    assert [shot.name for shot in client.shots().shots] == ["hall"]

@@ -11,6 +11,7 @@ import time
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import replace
 from functools import partial
+from itertools import filterfalse
 
 import trio
 
@@ -65,13 +66,15 @@ class ShotService:
         """An abandoned check keeps its turn until it has ended, so that threads and processes do not pile up."""
         self._for_visitors: Sequence[ShotStatus] | CheckFailed = ()
         self._rest_until = -math.inf
+        self._deleted: dict[str, ShotStatus] = {}
+        """The rows that the last check has left out. Only a check can see that a project is gone."""
 
     async def listed(self, name: str, *, is_visitor: bool) -> ShotList:
         return await self._unchecked(name, None, is_visitor=is_visitor)
 
     async def checked(self, name: str, seconds: float, *, is_visitor: bool) -> ShotList:
         """A visitor's check that takes longer than `seconds` continues, and a later call gets its answer."""
-        check = self._check_for_visitors if is_visitor else partial(check_in_child, self._paths, name)
+        check = self._check_for_visitors if is_visitor else partial(self._check, name)
         finding = ShotFinding(obstacle="the comparison has not ended yet")
         try:
             with trio.move_on_after(seconds):
@@ -83,11 +86,23 @@ class ShotService:
             finding = ShotFinding(obstacle="the comparison has failed", details=(str(error),))
         return await self._unchecked(name, finding, is_visitor=is_visitor)
 
+    def _check(self, name: str) -> Sequence[ShotStatus]:
+        recorded = self._read(name, (), None)
+        shots = check_in_child(self._paths, name)
+        found = {shot.shot for shot in shots}
+        others = {key: row for key, row in self._deleted.items() if name not in ("", row.name)}
+        self._deleted = others | {row.shot: row for row in recorded if row.shot not in found}
+        return shots
+
+    def _is_deleted(self, shot: ShotStatus) -> bool:
+        """A shot that was submitted again since has other versions."""
+        return shot.shot in self._deleted and self._deleted[shot.shot].versions == shot.versions
+
     def _check_for_visitors(self) -> Sequence[ShotStatus]:
         """All visitors share one check of all shots, so that other names or links cause no more."""
         if (began := time.monotonic()) >= self._rest_until:
             try:
-                self._for_visitors = check_in_child(self._paths, "")
+                self._for_visitors = self._check("")
             except CheckFailed as error:
                 self._for_visitors = error
             ended = time.monotonic()
@@ -98,7 +113,8 @@ class ShotService:
 
     async def _unchecked(self, name: str, finding: ShotFinding | None, *, is_visitor: bool) -> ShotList:
         read = partial(self._read, name, self._status().jobs, finding)
-        return self._answer(await trio.to_thread.run_sync(read, limiter=self._reading), is_visitor=is_visitor)
+        shots = await trio.to_thread.run_sync(read, limiter=self._reading)
+        return self._answer(filterfalse(self._is_deleted, shots), is_visitor=is_visitor)
 
     def _read(self, name: str, jobs: Sequence[JobStatus], finding: ShotFinding | None) -> list[ShotStatus]:
         loader = ShotLoader(Records(self._paths), jobs, self._names)
