@@ -7,6 +7,7 @@ import os
 import secrets
 import shutil
 from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -27,8 +28,10 @@ from mesh.jobs.results.digests import read_digest
 from mesh.jobs.results.freshness import differences
 from mesh.jobs.results.receipts import FileReceipt, look_key
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
+from mesh.jobs.results.shot_facts import ShotRequest
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.json_specs import spec_from_json
+from mesh.model.shots import FilmPlace
 from mesh.system import locks
 from tests.support.command_line import TRIANGLE
 
@@ -231,3 +234,19 @@ def test_the_records_can_be_written_while_every_shot_is_locked(home, monkeypatch
     monkeypatch.setattr(locks, "acquire", lambda lock: acquired.append(locks.try_acquire(lock)))
     with locked_shots(home, map(str, range(1000))), ClaimRecord(home.recipes).appending():
         assert acquired == [True]
+
+
+@pytest.mark.parametrize(
+    ("spec", "frames", "kept"),
+    [({"view": "raw"}, "1-2", {"view": "raw"}), (None, "1-2", {"fps": "24"}), (None, "1", None)],
+    ids=["a command", "a press", "a press that shortens it"],
+)
+def test_an_update_of_one_current_scene_leaves_its_shot_in_the_film(home, spec, frames, kept):
+    film = FilmPlace("/film/film.toml", "digest", 0)
+    of_film = ShotRequest("shot.####", (".png",), "1-2", is_whole=True, film=film, spec={"fps": "24"})
+    records, job = Records(Paths.locate()), secrets.token_hex(32)
+    records.file(records.draft(JobRecipe("shot", request=of_film)), job, "")
+
+    records.set_request([job], replace(of_film, film=None, spec=spec, frames=frames), None)
+
+    assert Records(records.paths).recipe(job).request == replace(of_film, spec=kept, frames=frames)

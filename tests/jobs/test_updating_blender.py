@@ -3,13 +3,22 @@
 from __future__ import annotations
 
 import json
+import shutil
+from contextlib import nullcontext
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from mesh.config.paths import Paths
 from mesh.engines.blender import plan as plans
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.contract import Build
+from mesh.errors import Mistakes
+from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.planner import Planner
+from mesh.jobs.planning.shot_requests import shot_request
+from mesh.jobs.spec.json_specs import spec_from_json
 from tests.engines.test_blender import FACTS
 from tests.jobs.test_updating import update
 from tests.support.blender_stand_in import write_stand_in
@@ -63,3 +72,21 @@ def test_an_update_of_the_frame_at_a_cut_keeps_the_frame_of_the_animation():
     shot = update_shot(frames="2")
 
     assert not shot.frames, shot
+
+
+@pytest.mark.parametrize(
+    ("frames", "is_press", "is_whole"), [("1-3", True, True), ("1-2", True, False), ("1-3", False, False)]
+)
+def test_a_press_with_an_empty_frames_field_states_the_whole_shot(frames, is_press, is_whole):
+    """Only such a request shortens the shot, and cancels the cut frames of a paused job."""
+    save_shot()
+    keys = {"file": "shot.blend", "frames": frames, "output": "out/"}
+    spec, mistakes = spec_from_json(keys), Mistakes()
+    if is_press:
+        spec = replace(spec, snapshot=shutil.copy("shot.blend", "snapshot.blend"))
+
+    with Planner(Caller(Paths.locate(), lambda _spec: nullcontext())) as planner:
+        jobs = planner.plan(spec, mistakes)
+        mistakes.tell()
+
+        assert shot_request(jobs[0]).is_whole == is_whole

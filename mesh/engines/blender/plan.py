@@ -54,6 +54,7 @@ from mesh.engines.ocio_copy import ColorConfig
 from mesh.engines.scene_movie import MovieExport
 from mesh.engines.support.job_names import default_job_name
 from mesh.errors import MeshError
+from mesh.model.frames import format_frames
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import is_inside, project_of
@@ -399,4 +400,5 @@ def _implied_options(facts: Any) -> dict[str, str]:
     """Without --scene, Blender renders the scene that was open when the file was saved."""
     scenes = facts["scenes"]
     scene = scenes[0] if len(scenes) == 1 else facts.get("open_scene")
-    return {"scene": scene} if scene else {}
+    first, last, step = facts["frames"]
+    return {"frames": format_frames(range(first, last + 1, step))} | ({"scene": scene} if scene else {})

@@ -153,7 +153,7 @@ def _old_movie_notes(work: ShotWork, records: Records) -> Iterator[str]:
         if not recipe.options or name in planned or records.shot_name(recipe) != job.name:
             continue
         # A request for some frames does not outdate the movie of all frames.
-        is_outdated = states_whole_shot(job.spec) or work.shot.why_stale(recipe.shot)
+        is_outdated = states_whole_shot(job.scene) or work.shot.why_stale(recipe.shot)
         if is_outdated and os.path.isfile(path := os.path.join(folder, name)):
             yield f"--update keeps {path}, an earlier movie of {job.name}. This request does not write it, so remove it if you no longer need it"
 

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from mesh.api.convert import Json, to_json
 from mesh.engines.options import DependsOnFrames
-from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
+from mesh.jobs.planning.plan import InspectedScene, PlannedJob, ShotUpdate
 from mesh.jobs.results.freshness import why_other_version
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
@@ -61,9 +61,13 @@ def own_spec(job: PlannedJob) -> JobSpec:
     return with_absolute_paths(spec)
 
 
-def states_whole_shot(spec: JobSpec) -> bool:
-    """See `ShotRequest.is_whole`."""
-    return spec.film.has_own_frames if spec.film else spec.frames is None
+def states_whole_shot(scene: InspectedScene) -> bool:
+    """See `ShotRequest.is_whole`. The add-on states the frames of a snapshot even if they are the scene's own range."""
+    spec = scene.spec
+    if spec.film:
+        return spec.film.has_own_frames
+    own_range = scene.plan.implied_options.get("frames") if spec.snapshot and scene.plan else None
+    return spec.frames is None or own_range == format_frames(scene.frames)
 
 
 def shot_request(job: PlannedJob) -> ShotRequest:
@@ -74,7 +78,7 @@ def shot_request(job: PlannedJob) -> ShotRequest:
         stem=job.pattern.stem,
         endings=job.pattern.endings,
         frames=format_frames(scene.frames),
-        is_whole=states_whole_shot(spec),
+        is_whole=states_whole_shot(scene),
         given_folder=os.path.abspath(job.pattern.folder),
         has_place=job.is_written or job.destination is not None,
         look=scene.look_key,
@@ -141,7 +145,7 @@ def within_its_shot(job: PlannedJob, loader: ShotLoader) -> PlannedJob:
     A single frame would otherwise be a still, which can look different at a camera cut.
     """
     scene, prepared, engine = job.scene, job.scene.prepared, job.scene.engine
-    if prepared is None or states_whole_shot(job.spec) or not isinstance(engine, DependsOnFrames):
+    if prepared is None or states_whole_shot(scene) or not isinstance(engine, DependsOnFrames):
         return job
     history, plan = history_of_planned(job, loader), prepared.plan
     fitted = engine.for_frames(plan.options, sorted({*history.frames, *scene.frames}))

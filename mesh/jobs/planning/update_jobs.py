@@ -51,7 +51,7 @@ class RenderChoice:
     def _was_shortened(self, work: ShotWork, older: JobStatus) -> bool:
         """Only a request that states the whole shot cuts frames, as in its history. Entries with separate ranges cut none."""
         recipe = self._records.recipe(older.job)
-        if not (recipe and recipe.request and recipe.request.is_whole and states_whole_shot(work.job.spec)):
+        if not (recipe and recipe.request and recipe.request.is_whole and states_whole_shot(work.job.scene)):
             return False
         return not set(work.job.scene.frames).isdisjoint(parse_frames(older.frames))
 

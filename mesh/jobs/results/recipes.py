@@ -163,9 +163,11 @@ def _serving(recipe: JobRecipe, request: ShotRequest, version: VersionTag | None
     is_covered = before in ("", request.frames) or set(parse_frames(before)) <= set(
         parse_frames(request.frames)
     )
-    was_whole = recipe.request is not None and recipe.request.is_whole
-    if request.is_whole or (is_covered and not was_whole):
-        recipe = replace(recipe, request=request)
+    old = recipe.request or ShotRequest("", (), "")
+    # A press of the add-on has no spec, and a request for one scene does not take the shot out of its film.
+    loses_spec = old.spec and not request.spec and old.frames == request.frames
+    if (request.is_whole or (is_covered and not old.is_whole)) and not loses_spec:
+        recipe = replace(recipe, request=replace(request, film=request.film or old.film))
     return replace(recipe, version=version or recipe.version)
 
 
