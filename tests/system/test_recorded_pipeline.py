@@ -83,6 +83,27 @@ def test_a_package_is_not_written_again(farm, release, tmp_path):
     assert (FOLDER / "published.txt").read_text() == (tmp_path / NAME / "published.txt").read_text()
 
 
+def test_a_film_is_listed_whole_and_none_of_its_finished_shots_is_rendered_again(farm):
+    if "film" not in farm.facts:
+        pytest.skip("this release had no --update")
+    jobs, files = job_ids(farm), times(FOLDER / "film")
+
+    shots = {shot["name"]: shot for shot in farm.ask("shots")}
+
+    # These were stale when they were recorded: a plate was rerendered, an add-on removed, and an output folder deleted.
+    stale = {name for name, shot in shots.items() if shot["state"] == "stale"}
+    assert stale == {"comp", "tinted", "elsewhere"} & shots.keys()
+    for name in (
+        "evicted",
+        "expired",
+    ):  # the job of the second is deleted, and one of its frames is retouched
+        assert (shots[name]["frames"], shots[name]["state"]) == ("1-2", "up-to-date"), shots[name]
+        assert farm.run(f"submit {FOLDER}/film/{name}.toml") == f"{name}: up to date\n"
+    night = [(shot["name"], shot["frames"]) for shot in farm.ask(f"shots {FOLDER}/film/night.toml")]
+    assert night == [(name, "1-2") for name in ("first", "second", "ungraded", "graded")]
+    assert (job_ids(farm), times(FOLDER / "film")) == (jobs, files)
+
+
 @pytest.mark.parametrize(
     ("name", "words"),
     [("hold", ("hold.blend",)), ("retake", ("triangle.gltf", *PICTURE))],

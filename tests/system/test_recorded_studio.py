@@ -46,6 +46,16 @@ def test_the_history_keeps_every_job_with_its_times(farm, client):
     assert list(broken_promises(then, now)) == []
 
 
+def test_every_shot_is_listed_with_all_its_frames(farm, client):
+    renders = (job for job in farm.facts["jobs"] if "#" in job.get("destination", ""))
+    wanted = {(job["name"], job["frames"]) for job in renders if job["delivery"] != "none"}
+
+    listed = [(shot.name, shot.frames) for shot in client.shots().shots]
+
+    assert len(wanted) >= 5
+    assert {shot: listed.count(shot) for shot in wanted} == dict.fromkeys(wanted, 1)
+
+
 def test_orders_still_hold(client):
     machines = {one.name: one for one in client.machines()}
 
