@@ -100,6 +100,12 @@ def test_simulations_of_one_name_are_told_apart(plan):
     assert any("simulation of Cube, Cube [rig.blend] is not baked" in note for note in plan("rigged").notes)
 
 
+def test_the_scene_that_was_open_is_implied_whichever_is_chosen(plan):
+    """`--update` takes a request that names it for one that names no scene."""
+    for chosen in ({}, {"scene": "Scene [set.blend]"}):
+        assert plan("namesakes", **chosen).implied_options["scene"] == "Scene"
+
+
 def test_a_linked_scene_is_rendered_although_the_file_has_its_own_of_that_name(blender, scenes, tmp_path):
     session = opened(
         blender, scenes / "namesakes.blend", tmp_path, Options(scene="Scene [set.blend]"), (64, 48)

@@ -118,6 +118,15 @@ def test_an_update_leaves_the_files_of_an_unchanged_scene(farm, update, name, wo
     assert (job_ids(farm), times(FOLDER / name)) == (jobs, files)
 
 
+@pytest.mark.parametrize("name", ["hold", "retake"])
+def test_the_archive_of_a_shot_renders_none_of_its_frames_again(farm, update, name):
+    farm.run(f"archive {name} {FOLDER}/{name}.zip")
+
+    done = update(name, f"{name}.zip", "--dry-run", "--json")
+
+    assert [shot["frames"] for shot in json.loads(done.stdout)["shots"]] == [""], done.stdout + done.stderr
+
+
 @pytest.mark.parametrize("check", CHECKS + film.CHECKS + requests.CHECKS, ids=lambda check: check.__name__)
 def test_the_farm_continues(farm, release, check):
     if check not in checks_of(release):

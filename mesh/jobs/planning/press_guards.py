@@ -21,6 +21,7 @@ from mesh.jobs.planning.known_jobs import KnownJobs
 from mesh.jobs.planning.namesakes import AnotherShot
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.results.freshness import frame_files
+from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.recipes import JobRecipe, Records, are_of_same_shot
 from mesh.jobs.results.shots import ShotIdentity, is_same_scene, paths_of_file
 from mesh.jobs.spec.job_spec import JobSpec
@@ -89,7 +90,8 @@ def _check_no_rival(client: ApiClient, records: Records, jobs: Sequence[PlannedJ
     """Raises OutputInUse."""
     known = KnownJobs(client, "")
     for job in jobs:
-        for output in (job.pattern, *job.parts):
+        outputs: list[OutputPattern | Path] = [job.pattern, *job.parts]
+        for output in outputs:
             requested = ShotIdentity(job.name, str(output), job.scene.scene_paths)
             for other in (*known.at(output), *known.requests_at(output)):
                 if other.delivery not in UNDER_WAY or other.state is JobState.CANCELLED:
