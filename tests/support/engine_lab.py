@@ -68,7 +68,7 @@ class Listener:
 
 def hears(host: EngineHost, *said: Message) -> None:
     """The renderer used last says this."""
-    host._hear(host._open.jobs[-1].renderer, said)
+    host._on_messages(host._open.jobs[-1].renderer, said)
 
 
 def with_host(tmp_path: Path, body: Callable[[EngineHost, Listener], Awaitable[None]]) -> None:
