@@ -104,7 +104,7 @@ class Stop(Message):
 
 @dataclass(frozen=True, slots=True)
 class Shorten(Message):
-    """Render no bucket from `stop` on, because another node has taken those."""
+    """Render no bucket from `stop` on, because those were stolen or the job was stopped early."""
 
     attempt: int
     stop: int
@@ -348,8 +348,9 @@ class CheckLook(Message):
 
 @dataclass(frozen=True, slots=True)
 class Written(Message):
-    """The frame was written. `files` has each path and its SHA-256 in hex, and `remark` is a note on the picture for
-    the user.
+    """The request succeeded.
+
+    `files` has each file's path and its SHA-256 in hex. `remark` is a note on the picture for the user.
     """
 
     files: Annotated[tuple[tuple[Text, Text], ...], AtMost(MOST_FILES)]

@@ -4,10 +4,10 @@ The code is nine groups of five Crockford base32 characters. It has no I, L, O o
 case and dashes do not matter. It holds 128 secret bits, 80 bits of the root's fingerprint, a 16-bit checksum and one
 spare bit.
 
-An Ed25519 key is derived from the secret (HKDF-SHA256, RFC 5869). Only its public half is stored, to identify the
-invite, so the records are not enough to join. The joining machine signs a statement with both ends' keys and a fresh
-nonce, and checks by the fingerprint that it has reached the right mesh. Invites and their uses are recorded in the
-roster (`mesh/roster`), so any admin can honour any invite.
+An Ed25519 key is derived from the secret (HKDF-SHA256, RFC 5869). Invites and their uses are recorded in the roster
+(`mesh/roster`), so any admin can honour any invite. The roster identifies an invite by only the public half of its
+key, so the records are not enough to join. The joining machine signs a statement that names both ends' keys and a
+fresh nonce, and checks by the fingerprint that it has reached the right mesh.
 """
 
 from __future__ import annotations

@@ -34,7 +34,8 @@ def open_scene(
     lists images to leave out, in the form `images[3]`. `foreseen` is called with the minimum bytes of memory that the
     scene needs, before much of it is read, and may raise.
 
-    Raises a MeshError from `mesh.scenes.errors` if the file is missing or damaged, or needs something unsupported.
+    Raises a MeshError from `mesh.scenes.errors` if the file is missing or damaged, needs something unsupported, or
+    has no scene, clip or variant of the given name.
     """
     # Imported here, because the command line imports this package and must start quickly.
     from mesh.scenes.gltf.opening import Choices, open_gltf

@@ -1,4 +1,4 @@
-"""Problems that do not stop a scene from being checked. Standard library only."""
+"""The results of checking a scene: its warnings and unreadable images. Standard library only."""
 
 from __future__ import annotations
 

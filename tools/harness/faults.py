@@ -16,6 +16,8 @@ AGAIN_P50_SECONDS, AGAIN_P99_SECONDS = 5.0, 12.0
 
 
 class Kind(StrEnum):
+    """The kinds of fault. A kill is a SIGKILL, so the node cannot hand anything over."""
+
     THIEF = "thief"
     """Kill a node that holds stolen work."""
     VICTIM = "victim"

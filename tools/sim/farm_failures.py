@@ -17,7 +17,7 @@ _GB = 10**9
 
 
 def disk_full(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
-    """One node's disk fills up, so it starts no more units and keeps no replicas.
+    """One node's disk fills up, so it starts no more units and accepts no new replicas.
 
     The other nodes finish the job, and no failure is recorded.
     """

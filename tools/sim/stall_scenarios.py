@@ -195,7 +195,7 @@ def slow_with_failing_helpers(seed: int, nodes: int, log: Log | None, check_ever
 
 
 def _check_while_it_computes(long_job: LongFrame, frames: int, *, has_timeout: bool) -> None:
-    """Assert that the long frame gets one second try, and blocks no other work.
+    """Assert that the long frame is tried on exactly one other node if there is one, and blocks no other work.
 
     It must be reported as stalled after `NOTICE` seconds, unless the job has a frame timeout.
     """

@@ -54,7 +54,7 @@ def submitter_dies(seed: int, nodes: int, log: Log | None, check_every: int) -> 
 
     job, began = mesh.submit(0, job_manifest), simulation.now
     while JobDurable not in notified or not crossed():
-        assert simulation.now < began + 30.0, "the scene's transfer to the other sites does not start"
+        assert simulation.now < began + 30.0, "the job is not durable, or no block has reached another site"
         simulation.run(simulation.now + 0.01)
     share = crossed()
     assert share < 0.9, f"{share:.0%} of the scene has crossed already: make it larger"

@@ -16,7 +16,10 @@ _BLENDER = "Khronos glTF Blender I/O"
 _RATES = (12, 15, 23.976, 24, 24.024, 25, 29.97, 30, 30.03, 48, 50, 59.94, 60, 60.06, 100, 120, 240)
 """The usual frame rates. Those slightly above a whole number are what Blender makes of the NTSC rates."""
 _LUX, _CANDELA = 100.0, 2000.0
-"""The intensities from which a sun or a lamp is too bright to be unitless. A sun has a few watts, and 25 kW give 2000."""
+"""The intensities from which a sun or a lamp is too bright for a unitless export.
+
+In such an export, a sun has a strength of a few units, and it takes a lamp of 25 kW to reach 2000.
+"""
 _MAX_NAMED = 5
 
 

@@ -30,7 +30,10 @@ from mesh.model.needs import CARD_KINDS, GPU
 from mesh.system import resources
 
 SERIES_SCENES = 8
-"""The maximum of earlier scene versions for one process. Each stays unpacked until it ends, since it may still read them."""
+"""The maximum number of earlier scene versions for one process.
+
+They stay unpacked until the process ends, because it may still read any of them.
+"""
 
 
 @dataclass(eq=False, slots=True)
@@ -174,8 +177,8 @@ class OpenJobs:
     ) -> OpenJob:
         """Return the process for a job: one that has its scene open, or an earlier scene of its series, or else a new one.
 
-        Call this only while no process has units. It may use the memory that the others leave. This host's other
-        processes are ended if all others together use more than half.
+        Call this only while no process has units. The returned process may use the memory that the others leave. If
+        the others, including those of other lanes, use more than half of the memory, this host's are ended.
         """
         for stale in [
             open_job
