@@ -143,6 +143,7 @@ class NodeService:
         self.shots = ShotService(node.paths, self.status)
         self.shot_rows: ShotRows = ShotRows(node, self._job_status)
         self._named_shots = NamedShots(node, self.requests, self._job_status)
+        self._shot_frames: ShotFrames | None = None
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
         self.live = NodeLive(node, self._opening, self.previews.decoder)
         self.watched_folders = WatchedFolders(node.revision.bump)
@@ -219,11 +220,15 @@ class NodeService:
     async def shots_named(self, text: str) -> Sequence[ShotHistory]:
         return await self._named_shots.load(text)
 
+    async def shot_of_job(self, job: JobId) -> ShotHistory | None:
+        return await self._named_shots.of_job(job)
+
     async def shot_frames(self) -> ShotFrames:
         await load_module("mesh.services.exports.shot_frames")
         from mesh.services.exports.shot_frames import ShotFrames
 
-        return ShotFrames(self._node, self, self.previews)
+        self._shot_frames = self._shot_frames or ShotFrames(self._node, self, self.previews, self.shot_of_job)
+        return self._shot_frames
 
     def find_job(
         self,

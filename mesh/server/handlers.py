@@ -98,11 +98,11 @@ class Call:
     def shot_of(self, job: JobId) -> ShotHistory | None:
         return next((shot for shot in self.shots if shot.version_of(job.hex())), None)
 
-    def whole_shot(self) -> ShotHistory | None:
-        """The shot whose frames the name stands for. None if it means one job or request. Raises UnknownJob, AmbiguousJob."""
-        if not self.shots:
-            return None
+    async def whole_shot(self) -> ShotHistory | None:
+        """The shot whose frames the name or `shot=1` stands for. None if it means one job or request. Raises UnknownJob, AmbiguousJob."""
         reader = replace(self, reading=True)
+        if not self.shots:
+            return await self.service.shot_of_job(reader.job()) if self.query["shot"] else None
         try:
             job = reader.job()
         except (UnknownJob, JobWasDeleted):

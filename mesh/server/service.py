@@ -169,6 +169,10 @@ class MeshService(Farm, Protocol):
         """The histories of this machine's shots that a word names. An ID names none."""
         ...
 
+    async def shot_of_job(self, job: JobId) -> ShotHistory | None:
+        """The shot whose current version the job renders, if this machine keeps one."""
+        ...
+
     async def shot_frames(self) -> ShotFrames: ...
 
     def find_job(

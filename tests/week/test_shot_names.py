@@ -144,6 +144,25 @@ def test_lost_files_come_back_from_every_job_of_the_shot(film):
     until(film, lambda: delivered(film) == whole)
 
 
+def test_the_page_reaches_the_shot_through_a_job(film):
+    repaired(film)
+    job, user = rows(film, "hall")[0].job, WebUser.of(film.client(DESK), "artist")
+    assert unzipped(user.get(f"/v1/jobs/{job}/frames.zip")) == delivered(film)[1:2]
+    assert unzipped(user.get(f"/v1/jobs/{job}/frames.zip?shot=1")) == delivered(film)
+    movie = user.post(f"/v1/jobs/{job}/movie?shot=1", {"fps": "24"}).json["movie"]
+    until(film, lambda: film.client(DESK).job(movie).status.state is JobState.DONE)
+    assert content_of(b"".join(film.client(DESK).movie(movie))) == delivered(film)
+
+    whole = delivered(film)
+    film.retouch("out/hall/hall.0004.png")
+    answer = user.get(f"/v1/jobs/{job}/frames.zip?shot=1")
+    assert unzipped(answer) == whole[:3]
+    assert "hall_incomplete.zip" in answer.headers["content-disposition"]
+    assert user.post(f"/v1/jobs/{job}/movie?shot=1", {"fps": "24"}).kind == "ShotIncomplete"
+    assert user.get("/v1/jobs/hall/frames.zip").kind == "ShotIncomplete"
+    assert user.get(f"/v1/jobs/{job}/shot/4/image").status >= 400
+
+
 def test_frames_of_different_versions_are_never_joined(film):
     mixed(film)
     copy = film.folder / "copy"

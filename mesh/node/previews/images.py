@@ -11,12 +11,15 @@ from pathlib import Path
 
 import trio
 
+from mesh.engines.contract import File
 from mesh.engines.display_protocol import IMAGE_FILE, ImageMade, MakeImage, MergeImages, holds_light
+from mesh.engines.payloads.finished import pack
 from mesh.errors import MeshError
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.previews import THUMBNAIL_SIDE
-from mesh.model.traits import MAX_PIECES
+from mesh.model.traits import MAX_PIECES, Picture
+from mesh.model.units import Unit
 from mesh.node.previews.cache import ByteCache
 from mesh.node.previews.decoder import FrameDecoder
 from mesh.node.previews.errors import PreviewFailed
@@ -73,6 +76,30 @@ class FrameImages:
         async with self._decoder.scratch() as scratch:
             await self._decode(request, scratch)
             yield scratch / IMAGE_FILE
+
+    async def of_file(
+        self, job: JobId, digest: str, copy: Callable[[Path], Path], options: ImageOptions
+    ) -> bytes:
+        """Return a JPEG of an image file, shown as the job's frames are. `copy` blocks, and puts the file into a folder."""
+
+        def pack_copy(scratch: Path) -> str:
+            file = copy(scratch)
+            name = f"*{file.suffix.lower()}"
+            with (scratch / "0.payload").open("wb") as payload:
+                payload.writelines(pack([File(name, file)]))
+            return name
+
+        async def make() -> bytes:
+            async with self._decoder.scratch() as scratch, self._decoder.turn:
+                name = await trio.to_thread.run_sync(pack_copy, scratch)
+                own = self._manifest(job).picture
+                order = MakeImage(Picture(own.width, own.height, files=(name,)), (Unit(0, 0, 1),), options)
+                if holds_light(order.picture):
+                    order = await self._with_view(order, job, scratch)
+                _checked(await self._decoder.ask(order, scratch, (IMAGE_FILE,)))
+                return _read_jpeg(scratch)
+
+        return await self._cache.get((job, digest, options), make)
 
     async def _find(self, request: ImageRequest, frame: FinishedFrame) -> bytes:
         if request.options == THUMBNAIL:
@@ -202,16 +229,20 @@ class FrameImages:
         job, pieces, picture = request.job, request.pieces, self._manifest(request.job).picture
         order = MakeImage(picture, tuple(piece.unit for piece in pieces), request.options)
         if holds_light(picture) or self._manifest(job).is_progressive:
-            playback = await self._playbacks.of(job, self._manifest(job))
-            table = playback.view.table and await self._playbacks.file(job, playback.view.table)
-            if table:
-                await trio.Path(scratch / playback.view.table).write_bytes(table)
-            order = replace(order, view=playback.view if table else replace(playback.view, table=""))
-            order = replace(order, look=playback.look)
+            order = await self._with_view(order, job, scratch)
         async with self._decoder.turn:
             for name, piece in zip(order.files, pieces, strict=True):
                 await self._node.disk.get_file(piece.pixels, scratch / name, piece.size)
             return _checked(await self._decoder.ask(order, scratch, (IMAGE_FILE,)))
+
+    async def _with_view(self, order: MakeImage, job: JobId, scratch: Path) -> MakeImage:
+        playback = await self._playbacks.of(job, self._manifest(job))
+        table = playback.view.table and await self._playbacks.file(job, playback.view.table)
+        if table:
+            await trio.Path(scratch / playback.view.table).write_bytes(table)
+        return replace(
+            order, view=playback.view if table else replace(playback.view, table=""), look=playback.look
+        )
 
     def _manifest(self, job: JobId) -> Manifest:
         manifest = self._node.core.scheduler.views.manifest(job)

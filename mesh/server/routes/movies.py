@@ -10,7 +10,7 @@ from urllib.parse import quote
 from mesh.api.bodies.movies import MovieJobs, MovieRequest
 from mesh.config.web import WebPermission
 from mesh.server.handlers import Call
-from mesh.server.route import BYTES, Content, Query, Route, Web
+from mesh.server.route import BYTES, WHOLE_SHOT, Content, Query, Route, Web
 from mesh.services.web.visitor import Visitor
 
 
@@ -46,7 +46,7 @@ async def movie(call: Call) -> Content:
 
 
 async def make_movie(call: Call) -> MovieJobs:
-    if shot := call.whole_shot():
+    if shot := await call.whole_shot():
         submit = partial((await call.service.shot_frames()).movie, shot)
     else:
         submit = partial(call.service.movies.submit, replace(call, reading=True).job(frames="all"))
@@ -79,6 +79,7 @@ MOVIE_ROUTES: tuple[Route, ...] = (
         "Encode a job's frames as a movie. Segments start as soon as their frames exist. A name means the whole shot.",
         make_movie,
         MovieJobs,
+        query=(WHOLE_SHOT,),
         body=MovieRequest,
         web=Web.ARTIST,
         web_check=_check_output,

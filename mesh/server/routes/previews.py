@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from collections.abc import AsyncGenerator
 from urllib.parse import quote
 
 from mesh.api.bodies.previews import FrameDetail, FrameLog, FrameSheet, WholeLog
@@ -11,7 +12,7 @@ from mesh.jobs.results.outputs import Format
 from mesh.model.look import MOST_STOPS
 from mesh.model.previews import MAX_LAYER_NAME, PREVIEW_SIDE, THUMBNAIL_SIDE
 from mesh.server.handlers import Call
-from mesh.server.route import BYTES, Content, Query, Route, Web
+from mesh.server.route import BYTES, WHOLE_SHOT, Content, Query, Route, Web
 from mesh.services.previews.interface import FrameDownload
 from mesh.wire.previews import ImageOptions
 
@@ -66,15 +67,29 @@ async def _image(call: Call, options: ImageOptions) -> Content:
     )
 
 
+async def shot_image(call: Call) -> Content:
+    options = ImageOptions(THUMBNAIL_SIDE if call.query["thumbnail"] else PREVIEW_SIDE)
+    jpeg = await (await call.service.shot_frames()).image(call.job(), int(call.path["frame"]), options)
+
+    async def chunks() -> AsyncGenerator[bytes, None]:
+        yield jpeg
+
+    return Content(chunks(), "image/jpeg", {"Cache-Control": "private, max-age=60"}, is_small=True)
+
+
 async def download_frame(call: Call) -> Content:
     frame = int(call.path["frame"])
     return _attachment(await call.service.previews.download(call.job(), frame, call.query["format"]))
 
 
 async def download_frames(call: Call) -> Content:
-    if shot := call.whole_shot():
+    if shot := await call.whole_shot():
         frames = await call.service.shot_frames()
-        return _attachment(await frames.archive(shot, call.query["frames"], call.query["format"]))
+        return _attachment(
+            await frames.archive(
+                shot, call.query["frames"], call.query["format"], may_lack=bool(call.query["shot"])
+            )
+        )
     return _attachment(
         await call.service.previews.archive(
             call.job(frames=call.query["frames"] or "all"), call.query["frames"], call.query["format"]
@@ -151,6 +166,17 @@ PREVIEW_ROUTES = (
         web=Web.VIEWER,
     ),
     Route(
+        "shot_image",
+        "GET",
+        "/v1/jobs/{id}/shot/{frame}/image",
+        "Get a preview of any frame of the shot whose newest version this job renders, also from a delivered file.",
+        shot_image,
+        BYTES,
+        query=(Query("thumbnail", int, 0, "1 reduces it to the size of a thumbnail.", high=1),),
+        media_type="image/jpeg",
+        web=Web.VIEWER,
+    ),
+    Route(
         "frame_log",
         "GET",
         f"{_FRAME}/log",
@@ -191,10 +217,14 @@ PREVIEW_ROUTES = (
         "GET",
         "/v1/jobs/{id}/frames.zip",
         "Download the finished frames as a zip archive, with the names that `mesh collect` gives them. "
-        "A name means the whole shot.",
+        "A name means the whole shot. It is refused if frames are lost; with `shot`, the file's name then ends with `_incomplete.zip`.",
         download_frames,
         BYTES,
-        query=(Query("frames", str, "", "A frame set, such as `1-48`. The default is all."), _FORMAT),
+        query=(
+            Query("frames", str, "", "A frame set, such as `1-48`. The default is all."),
+            _FORMAT,
+            WHOLE_SHOT,
+        ),
         media_type="application/zip",
         web=Web.VIEWER,
     ),

@@ -1,8 +1,8 @@
-"""Makes a zip or a movie of a whole shot, from its jobs and from the delivered files that match their receipts."""
+"""Makes a zip, a movie or the pictures of a whole shot, from its jobs and from the delivered files that match their receipts."""
 
 from __future__ import annotations
 
-from collections.abc import AsyncGenerator, Sequence
+from collections.abc import AsyncGenerator, Awaitable, Callable, Sequence
 from contextlib import aclosing, asynccontextmanager
 from functools import partial
 from itertools import groupby
@@ -20,6 +20,8 @@ from mesh.jobs.shots.movie_source import delivered_picture, picture_ending, priv
 from mesh.jobs.shots.whole import WholeShot, partial_jobs
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
+from mesh.model.previews import IMAGE_EXTENSIONS
+from mesh.node.previews.errors import NoFrameImage
 from mesh.node.runtime import Node
 from mesh.services.farm import Farm
 from mesh.services.file_chunks import file_chunks
@@ -30,28 +32,66 @@ from mesh.services.previews.service import NodePreviews, NothingToDownload
 from mesh.services.projects.service import remove_folder
 from mesh.system import files
 from mesh.system.staging import new_folder
+from mesh.wire.previews import ImageOptions
+
+_REUSE_SECONDS = 5.0
 
 
 class ShotFrames:
     """The methods raise ShotIncomplete, and the errors of the same request for one job."""
 
-    def __init__(self, node: Node, farm: Farm, previews: NodePreviews) -> None:
-        self._node, self._farm, self._previews = node, farm, previews
+    def __init__(
+        self,
+        node: Node,
+        farm: Farm,
+        previews: NodePreviews,
+        shot_of_job: Callable[[JobId], Awaitable[ShotHistory | None]],
+    ) -> None:
+        self._node, self._farm, self._previews, self._shot_of_job = node, farm, previews, shot_of_job
+        self._played: tuple[JobId, float, WholeShot] | None = None
 
-    async def archive(self, history: ShotHistory, frames: str, formats: Sequence[str]) -> FrameDownload:
-        """As for one job, frames that are still being rendered are left out."""
+    async def archive(
+        self, history: ShotHistory, frames: str, formats: Sequence[str], *, may_lack: bool
+    ) -> FrameDownload:
+        """As for one job, unfinished frames are left out, and with `may_lack` also lost ones. The zip's name says so."""
         shot = await self._whole(history, frames)
         if job := shot.only_job:
             return await self._previews.archive(_id(job), shot.selection(job, shot.frames), formats)
-        await trio.to_thread.run_sync(shot.check_complete, abandon_on_cancel=True)
-        pattern = _pattern(shot, formats)
-        for frame in shot.frames:
+        lacking = set(await trio.to_thread.run_sync(shot.lacking, abandon_on_cancel=True))
+        if lacking and not may_lack:
+            raise shot.incomplete(sorted(lacking))
+        pattern, present = _pattern(shot, formats), [frame for frame in shot.frames if frame not in lacking]
+        for frame in present:
             if formats and frame not in shot.jobs:  # it must fail before the first byte is sent
                 files_in_formats(shot, frame, pattern.endings)
-        stream = self._files(shot, pattern, formats)
+        stream = self._files(shot, present, pattern, formats)
         if (first := await anext(stream, None)) is None:
             raise NothingToDownload(name=shot.name)
-        return FrameDownload(f"{pattern.stem.removesuffix('.####')}.zip", zipped(first, stream))
+        ending = "_incomplete.zip" if lacking or shot.unfinished else ".zip"
+        return FrameDownload(pattern.stem.removesuffix(".####") + ending, zipped(first, stream))
+
+    async def image(self, job: JobId, frame: int, options: ImageOptions) -> bytes:
+        """Return a JPEG of a frame of the job's shot. Raises NoFrameImage."""
+        shot = await self._shot_to_play(job)
+        if shot is None or frame in shot.jobs:
+            picture = await self._previews.image(_id(shot.jobs[frame]) if shot else job, frame, options)
+            return b"".join([chunk async for chunk in picture.chunks])
+        file = await trio.to_thread.run_sync(delivered_picture, shot, frame, abandon_on_cancel=True)
+        if file is None or file.path.suffix.lower() not in IMAGE_EXTENSIONS:
+            reason = "neither the farm nor the shot's folder has an image of its newest version"
+            raise NoFrameImage(frame=frame, name=shot.name, reason=reason)
+        copy = partial(private_copy, shot, file)
+        return await self._previews.images.of_file(job, file.receipt.digest, copy, options)
+
+    async def _shot_to_play(self, job: JobId) -> WholeShot | None:
+        """A page asks for every frame in turn, and each reading of the history visits all of them."""
+        if self._played and self._played[0] == job and trio.current_time() < self._played[1]:
+            return self._played[2]
+        if (history := await self._shot_of_job(job)) is None:
+            return None
+        shot = await self._whole(history, "")
+        self._played = job, trio.current_time() + _REUSE_SECONDS, shot
+        return shot
 
     async def movie(self, history: ShotHistory, request: MovieRequest, sounds: Sequence[Path]) -> MovieJobs:
         shot, submitter = await self._whole(history, request.frames), MovieSubmitter(self._node, self._farm)
@@ -67,8 +107,10 @@ class ShotFrames:
         find = partial(WholeShot, history, Records(self._node.paths), rendered, frames, may_name_paths=False)
         return await trio.to_thread.run_sync(find, abandon_on_cancel=True)
 
-    async def _files(self, shot: WholeShot, pattern: OutputPattern, formats: Sequence[str]) -> FileStream:
-        for job, run in groupby(shot.frames, shot.jobs.get):
+    async def _files(
+        self, shot: WholeShot, frames: Sequence[int], pattern: OutputPattern, formats: Sequence[str]
+    ) -> FileStream:
+        for job, run in groupby(frames, shot.jobs.get):
             if job is None:
                 stream = self._delivered(shot, list(run), pattern, pattern.endings if formats else ())
             else:

@@ -46,6 +46,13 @@ class NamedShots:
         read = partial(self._read, text, [*own, *requests], parts)
         return await trio.to_thread.run_sync(read, limiter=self._reading)
 
+    async def of_job(self, job: JobId) -> ShotHistory | None:
+        """The shot whose current version the job renders, if this machine keeps one."""
+        shots = await self.load(self._node.directory.job_name(job))
+        return next(
+            (shot for shot in shots if shot.current and shot.version_of(job.hex()) is shot.current), None
+        )
+
     def _read(self, name: str, jobs: Sequence[JobStatus], parts: Sequence[JobStatus]) -> list[ShotHistory]:
         loader = ShotLoader(Records(self._node.paths), [*jobs, *parts], self._names)
         return shots_of_jobs(loader, [job.job for job in jobs]) if jobs else loader.named(name)

@@ -91,6 +91,14 @@ export function withWholeShot(job) {
 }
 
 /**
+ * The query that makes a request about the job's frames reach its whole shot.
+ * @param {Api.JobStatus} job
+ */
+export function wholeShotQuery(job) {
+  return job.shot_row ? { shot: 1 } : {};
+}
+
+/**
  * Whether a row `withWholeShot` has frames that another version, or none, has written.
  * @param {Api.JobStatus} job
  */

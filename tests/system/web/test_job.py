@@ -164,6 +164,32 @@ def test_the_viewer_steps_zooms_and_plays_by_keyboard(farm, pages, shot):
     expect(page.get_by_role("button", name="Play", exact=True)).to_be_visible()
 
 
+def test_a_shot_of_several_jobs_is_played_and_downloaded_whole(farm, pages, pictures, tmp_path):
+    """The first job has left the farm, so only the folder has its frames."""
+    (tmp_path / "long.sh").write_text('cp "$3/$1.png" "$2"')
+    for frame in range(1, 6):
+        (tmp_path / f"{frame}.png").write_bytes((pictures / f"{frame}.png").read_bytes())
+    options = ("--engine", "command", "--template", "script", "--resolution", "64x36", "--with", "*.png")
+    jobs = []
+    for frames in ("1-2", "1-4", "1-5"):
+        farm.mesh(
+            "submit", tmp_path / "long.sh", *options, "--frames", frames, "-o", tmp_path / "out", "--update"
+        )
+        jobs.append(farm.client.job("long").status.job)
+    farm.client.delete_jobs(jobs[0])
+    page = pages.visit(f"/jobs/{jobs[-1]}/frames/5")
+    page.get_by_role("button", name="Play", exact=True).click()
+    page.evaluate("""() => {
+        const image = document.querySelector(".canvas img");
+        window.played = new Set();
+        image.addEventListener("load", () => played.add(image.alt));
+    }""")
+    page.wait_for_function("() => played.size === 5")
+    with zipfile.ZipFile(downloaded(page, "Download all").path()) as archive:
+        frames = [archive.read(name) for name in archive.namelist()]
+    assert frames == [(pictures / f"{frame}.png").read_bytes() for frame in range(1, 6)]
+
+
 def test_the_viewer_shows_passes_and_exposure_which_a_link_keeps(farm, pages, tmp_path):
     (tmp_path / "room.glb").write_bytes(little_room().glb())
     options = ("--resolution", "48x32", "--samples", "2", "--aov", "depth", "--on", "render2")

@@ -1,6 +1,6 @@
 /** Asks the node for a job's archive or package. `views/exports.js` shows the result. */
 
-import { hasEnded } from "../job_status.js";
+import { hasEnded, wholeShotQuery } from "../job_status.js";
 import { ApiError } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
@@ -21,7 +21,11 @@ export async function makeArchive(job) {
 
 /** @param {Api.JobStatus} job */
 export function canPackage(job) {
-  return may("artist") && job.kind === "render" && (hasEnded(job) ? job.frames_done : job.frames_total) > 1;
+  return (
+    may("artist") &&
+    job.kind === "render" &&
+    (hasEnded(job) ? job.frames_done : job.frames_total) + (job.shot_row?.other_frames ?? 0) > 1
+  );
 }
 
 /** @param {Api.JobStatus} job */
@@ -59,7 +63,9 @@ async function requestPackage(job, form) {
   const [title, frames, fps, language] = ["title", "frames", "fps", "language"].map((name) => textOf(form, name));
   const request = { job: job.job, standard, resolution, title, frames, fps, language };
   try {
-    showExports(await withTracks(form, (tracks) => startExport("packages", { ...request, ...tracks })));
+    showExports(
+      await withTracks(form, (tracks) => startExport("packages", { ...request, ...tracks }, wholeShotQuery(job))),
+    );
   } catch (error) {
     if (error instanceof ApiError) error.message = nameFields(error.message, { frames: "Frames", fps: "Frame rate" });
     throw error;

@@ -1,7 +1,7 @@
 /** Asks the farm to encode a job's frames as a movie. */
 
-import { hasEnded } from "../job_status.js";
-import { ApiError, post } from "../lib/api.js";
+import { hasEnded, wholeShotQuery } from "../job_status.js";
+import { ApiError, post, queryText } from "../lib/api.js";
 import { ask } from "../lib/dialog.js";
 import { h } from "../lib/dom.js";
 import { may } from "../session.js";
@@ -21,7 +21,11 @@ export const PRESETS = [
 
 /** @param {Api.JobStatus} job */
 export function canMakeMovie(job) {
-  return may("artist") && job.engine !== "movie" && (hasEnded(job) ? job.frames_done : job.frames_total) > 1;
+  return (
+    may("artist") &&
+    job.engine !== "movie" &&
+    (hasEnded(job) ? job.frames_done : job.frames_total) + (job.shot_row?.other_frames ?? 0) > 1
+  );
 }
 
 /** @param {Api.JobStatus[]} jobs */
@@ -42,7 +46,10 @@ export function makeMovie(jobs) {
       applyToEach(
         jobs,
         (job) => requestMovie(job, form),
-        (done) => `Encoding ${subject(done, "job")}. The movie is linked on the job's page.`,
+        (done) => {
+          const place = done.some((job) => job.shot_row) ? "in the list of jobs" : "linked on the job's page";
+          return `Encoding ${subject(done, "job")}. The movie is ${place}.`;
+        },
       ),
   });
 }
@@ -55,7 +62,8 @@ async function requestMovie(job, form) {
   const [preset, frames, fps] = ["preset", "frames", "fps"].map((name) => textOf(form, name));
   try {
     const request = { preset, frames, fps, burn_in: form.has("burn_in") };
-    await withTracks(form, (tracks) => post(`jobs/${job.job}/movie`, { ...request, ...tracks }));
+    const path = `jobs/${job.job}/movie${queryText(wholeShotQuery(job))}`;
+    await withTracks(form, (tracks) => post(path, { ...request, ...tracks }));
   } catch (error) {
     if (error instanceof ApiError) {
       const message = error.message.replace(

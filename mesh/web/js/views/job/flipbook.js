@@ -1,11 +1,13 @@
-/** Plays a job's finished frames at its frame rate. */
+/** Plays a job's finished frames at its frame rate, together with the frames of its shot that other jobs have made. */
 
 import { thumbnailUrl } from "../../job_status.js";
+import { url } from "../../lib/api.js";
 import { redraw } from "../../lib/dom.js";
 import { imageUrl } from "./picture.js";
 
 /** @import { Sheet } from "./sheet.js" */
 /** @typedef {{frame: number, src: string}} Page */
+/** @typedef {{frame: number, version?: string}} Source The frame of another job has no version. */
 
 /** How many frames ahead thumbnails are loaded. */
 const AHEAD = 48;
@@ -37,11 +39,17 @@ export class Flipbook {
     this.#sheet = sheet;
   }
 
-  /** The finished frames in order. */
+  /**
+   * The finished frames in order.
+   * @returns {Source[]}
+   */
   get tiles() {
-    return this.#sheet.derive("done", (tiles) =>
-      tiles.filter((tile) => tile.state === "done").sort((a, b) => a.frame - b.frame),
-    );
+    const { frames, shotFrames } = this.#sheet;
+    return this.#sheet.derive("done", (tiles) => {
+      const all = Array.from({ length: shotFrames.length }, (_, index) => ({ frame: shotFrames.at(index) }));
+      const others = all.filter(({ frame }) => frames.indexOf(frame) < 0);
+      return [...tiles.filter((tile) => tile.state === "done"), ...others].sort((a, b) => a.frame - b.frame);
+    });
   }
 
   /**
@@ -82,26 +90,25 @@ export class Flipbook {
 
   /**
    * @param {Api.JobStatus} job
-   * @param {Api.FrameTile} tile
+   * @param {Source} tile
    */
-  #best(job, { frame, version }) {
-    const preview = imageUrl(job, frame, version, { preview: true });
+  #best(job, tile) {
+    const preview = previewOf(job, tile);
     if (this.#images.get(preview)?.naturalWidth && this.#images.get(preview)?.complete) return preview;
-    const thumbnail = thumbnailUrl(job, frame, version);
+    const thumbnail = thumbnailOf(job, tile);
     return this.#images.get(thumbnail)?.complete && thumbnail;
   }
 
   /**
    * @param {Api.JobStatus} job
-   * @param {Api.FrameTile[]} coming
+   * @param {Source[]} coming
    */
   #preload(job, coming) {
-    for (const { frame, version } of coming.slice(0, AHEAD))
-      this.#load(thumbnailUrl(job, frame, version), MAX_REQUESTS);
+    for (const tile of coming.slice(0, AHEAD)) this.#load(thumbnailOf(job, tile), MAX_REQUESTS);
     if (coming.length > MAX_PREVIEWS) return;
-    for (const { frame, version } of coming) {
+    for (const tile of coming) {
       if (this.#requests >= MAX_REQUESTS / 2) return;
-      this.#load(imageUrl(job, frame, version, { preview: true }), MAX_REQUESTS / 2);
+      this.#load(previewOf(job, tile), MAX_REQUESTS / 2);
     }
   }
 
@@ -118,4 +125,24 @@ export class Flipbook {
     this.#requests++;
     this.#images.set(src, image);
   }
+}
+
+/**
+ * @param {Api.JobStatus} job
+ * @param {Source} tile
+ */
+function thumbnailOf(job, { frame, version }) {
+  return version === undefined
+    ? url(`jobs/${job.job}/shot/${frame}/image`, { thumbnail: 1 })
+    : thumbnailUrl(job, frame, version);
+}
+
+/**
+ * @param {Api.JobStatus} job
+ * @param {Source} tile
+ */
+function previewOf(job, { frame, version }) {
+  return version === undefined
+    ? url(`jobs/${job.job}/shot/${frame}/image`)
+    : imageUrl(job, frame, version, { preview: true });
 }

@@ -136,10 +136,11 @@ export class FrameView {
    * @param {string} src
    */
   #drawTransport(job, opened, src) {
-    const { frames, rate } = this.#sheet;
+    const { frames, shotFrames, rate } = this.#sheet;
     const playing = this.#flipbook.page;
     const frame = playing?.frame ?? opened;
-    const index = frames.indexOf(frame);
+    // The viewer opens only this job's frames, so a pause on another job's returns to the one that was open.
+    const index = frames.indexOf(frames.indexOf(frame) < 0 ? opened : frame);
     /** @param {number} position */
     const go = (position) => {
       this.#flipbook.stop();
@@ -162,7 +163,7 @@ export class FrameView {
       ShiftArrowUp: () => this.#zoom.pan(0, PAN_STEP),
       ShiftArrowDown: () => this.#zoom.pan(0, -PAN_STEP),
     };
-    if (frames.length === 1) return null;
+    if (shotFrames.length === 1) return null;
     /** @param {{target: HTMLInputElement}} event */
     const oninput = (event) => go(event.target.valueAsNumber);
     const slider = { type: "range", max: frames.length - 1, value: String(index), oninput };

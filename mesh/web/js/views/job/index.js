@@ -2,7 +2,16 @@
 
 import { jobPageActions } from "../../actions/jobs.js";
 import { farm } from "../../farm.js";
-import { framesText, jobProgress, queueText, shotOf, timeText, verdictAge, verdictBadge } from "../../job_status.js";
+import {
+  framesText,
+  jobProgress,
+  queueText,
+  shotOf,
+  timeText,
+  verdictAge,
+  verdictBadge,
+  wholeShotQuery,
+} from "../../job_status.js";
 import { get, url } from "../../lib/api.js";
 import { h } from "../../lib/dom.js";
 import { moment } from "../../lib/format.js";
@@ -88,7 +97,7 @@ function drawUnknown() {
 function drawHeader(job) {
   const download = h(
     "a.button",
-    { href: url(`jobs/${job.job}/${job.movie ? "movie" : "frames.zip"}`), download: true },
+    { href: url(`jobs/${job.job}/${job.movie ? "movie" : "frames.zip"}`, wholeShotQuery(job)), download: true },
     icon("download"),
     job.movie ? "Download" : "Download all",
   );
