@@ -1,7 +1,8 @@
 """`mesh submit film.toml --update` on a film of tiny Blender shots that link shared libraries, on two nodes of one thread each.
 
 Three comps read frames of other jobs without `after`. The clock runs from the start of the command to its end. A second farm
-has a film with a tenth of the shots, and the two are checked in turns.
+has a film with a tenth of the shots, and the two are checked in turns. `mesh shots film.toml` takes its turn too, and may take
+no longer than the update of the unchanged film.
 
 The benchmark fails if checking an unchanged film starts a Blender, or if a change to the chair renders anything other than the
 three shots that use it and their dependents. All other shots link other assets of the chair's library. To detect a new Blender, it polls the child processes of the command and of the nodes.
@@ -23,6 +24,7 @@ from statistics import median
 
 import psutil
 
+from mesh.model.shots import ShotState
 from mesh.model.status import JobStatus
 from tools.bench.report import Case, cost
 from tools.harness.processes import NodeProcess
@@ -108,6 +110,12 @@ class Film:
         """Return the seconds of a dry run."""
         self._write_job_file(names)
         return self._run("submit", "film.toml", "--update", "--dry-run")[1]
+
+    def list_shots(self, names: Iterable[str]) -> tuple[dict[str, str], float, bool]:
+        """Return each shot's state according to `mesh shots`, the command's seconds, and whether a Blender started."""
+        self._write_job_file(names)
+        output, seconds, started_blender = self._run("shots", "film.toml", "--json")
+        return {row["name"]: row["state"] for row in json.loads(output)}, seconds, started_blender
 
     def _write_job_file(self, names: Iterable[str]) -> None:
         tables = (f'[[job]]\nfile = "shots/{name}.blend"\noutput = "out/{name}/"\n' for name in names)
@@ -208,12 +216,13 @@ def run(options: argparse.Namespace) -> list[Case]:
 
 def _measure(film: Film, tenth: Film) -> Iterator[Case]:
     whole = [*COMPS, *film.shots]
-    runs = [(_check(tenth, tenth.shots), _check(film, whole)) for _ in range(_RUNS)]
-    short, long = map(median, zip(*runs, strict=True))
+    runs = [(_check(tenth, tenth.shots), _check(film, whole), _list(film, whole)) for _ in range(_RUNS)]
+    short, long, listing = map(median, zip(*runs, strict=True))
     size = f"{len(film.shots)} shots of {film.frames} frames"
     yield cost(
         f"{size} and {len(COMPS)} comps, unchanged: no Blender starts", long, _TARGET_SECONDS, "target", "s"
     )
+    yield cost("`mesh shots` on that film", listing, long, "the unchanged --update", "s")
     allowed = _TARGET_GROWTH * len(film.shots) / len(tenth.shots)
     yield cost(
         f"the same, against {short:.2f} s for {len(tenth.shots)} shots",
@@ -249,6 +258,17 @@ def _check(film: Film, names: list[str]) -> float:
     """Return the time of `--update` when nothing has changed."""
     seconds = _require_idle(film.update(names)).seconds
     print(f"{len(names)} unchanged shots: {seconds:.2f} s", file=sys.stderr, flush=True)
+    return seconds
+
+
+def _list(film: Film, names: list[str]) -> float:
+    """Return the time of `mesh shots` when nothing has changed."""
+    states, seconds, started_blender = film.list_shots(names)
+    if started_blender or states != dict.fromkeys(names, ShotState.UP_TO_DATE):
+        raise RuntimeError(
+            f"Nothing had changed, but `mesh shots` started a Blender or listed this: {states}"
+        )
+    print(f"{len(names)} shots listed: {seconds:.2f} s", file=sys.stderr, flush=True)
     return seconds
 
 
