@@ -40,11 +40,11 @@ def farm(tmp_path_factory):
 
 @pytest.mark.parametrize("name", WEEKS)
 def test_a_week_keeps_the_rules(farm, name):
-    replay(farm, WEEKS[name])
+    replay(farm, WEEKS[name], always_lists=False)
 
 
 def test_a_generated_week_keeps_the_rules(farm):
-    generate(farm, [100], steps=12)
+    generate(farm, [100], steps=12, always_lists=False)
 
 
 def test_a_film_with_a_package_is_brought_up_to_date(farm):
@@ -55,4 +55,4 @@ def test_a_film_with_a_package_is_brought_up_to_date(farm):
         update(only="hall")
         delete_file(path="hall-imf")
         update(only="hall")"""
-    replay(farm, week)
+    replay(farm, week, always_lists=False)

@@ -12,6 +12,10 @@ model.py       who owns which file, by the manual's rules; it imports nothing of
 film.py        a film's week: shots with shared assets, and what a clean render gives
 film_steps.py  what people do to the film
 film_rules.py  what must hold for its verdicts and its updates
+shot_steps.py  its steps in which a shot is more than its newest job
+shot_listing.py  runs `mesh shots` and a dry run, and has the rules for every sort of week
+shot_rules.py  what `mesh shots` must report in a studio's week
+film_shot_rules.py  the same for a film
 lights.py      its two scenes with the same file name, and their model
 waiting.py     makes a shot wait, for the matrix of routes, reasons, commands and crashes
 test_known_faults.py  the faults that are not mended yet, as tests that are expected to fail

@@ -49,7 +49,7 @@ def move_marks(film: Film) -> None:
 def update_while_unplugged(film: Film, shot: str) -> None:
     edit(film, shot)
     with film.drive.troubled("is unplugged"):
-        code, output = submit(film, SHOTS, "--update", "--deliver")
+        code, output = submit(film, film.shots, "--update", "--deliver")
         require(
             ["it does not wait"] * (code or f"hall: waits for the drive at {film.drive.mount}" not in output),
             output,
@@ -65,7 +65,7 @@ def return_read_only(film: Film, shot: str) -> None:
     edit(film, shot)
     with film.drive.troubled("is read-only"):
         with film.drive.troubled("is unplugged"):
-            _, output = submit(film, SHOTS, "--update", "--deliver")
+            _, output = submit(film, film.shots, "--update", "--deliver")
         time.sleep(3 * _PAUSE)
     settle(film)
     require(left_to_do(film), output)
@@ -76,7 +76,7 @@ def move_for_good(film: Film, shot: str) -> None:
     """The drive's files are copied to the system's disk, under the same paths. Later, a new drive takes them over."""
     edit(film, shot)
     film.drive.is_mounted, before = False, film.files()
-    _, output = submit(film, SHOTS, "--update", "--deliver")
+    _, output = submit(film, film.shots, "--update", "--deliver")
     time.sleep(_PAUSE)
     require(["it has written below the mount point"] * (film.files() != before), output)
     waiting = next(job.waiting for job in film.client(DESK).jobs() if job.name == shot)
@@ -93,7 +93,7 @@ def lose_drive_while_rendering(film: Film, shot: str, trouble: str) -> None:
     """Shots on the local disk are updated meanwhile."""
     edit(film, shot)
     film.farm.set_rendering(False)
-    _, output = submit(film, SHOTS, "--update", "--deliver")
+    _, output = submit(film, film.shots, "--update", "--deliver")
     with film.drive.troubled(trouble):
         film.farm.set_rendering(True)
         update_lights(film, "sh010", "an edit")

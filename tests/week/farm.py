@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import shutil
 import sys
 import time
 from collections.abc import Callable, Iterable, Iterator
@@ -10,8 +11,11 @@ from contextlib import ExitStack, contextmanager
 from itertools import count
 from pathlib import Path
 
+from trio.lowlevel import current_clock
+
 from mesh.api.bodies.machines import MachineRequest
 from mesh.control.client import Client
+from mesh.model.status import ENDED
 from tests.support.one_process import one_process
 from tests.support.one_process.disks import evicting_at_once
 from tests.support.real_nodes import wait_for
@@ -24,6 +28,7 @@ from tools.harness.processes import LOOPBACK, NodeProcess, running_mesh, start_n
 DISKS = ("local", "shared", "direct")
 """Where a week's folder can be: on the artist's own disk, on a shared volume, or on one that rendering nodes write to."""
 _NIGHT_SECONDS = 60.0
+_KEEP_DAYS = 0.01
 _POLL_SECONDS = 0.1
 """Files and processes change without a new status, so a wait for one ends after this long."""
 
@@ -85,6 +90,12 @@ class Farm:
     def pass_night(self) -> None:
         """Call this while a node is off. Real nodes take long enough to stop and start."""
 
+    def expire_jobs(self) -> None:
+        """Make both nodes forget the jobs that have ended. The real clock is too slow for that, so they are deleted."""
+        client = self.clients[DESK]
+        if ended := [job.job for job in client.jobs() if job.submitter_node and job.state in ENDED]:
+            client.delete_jobs(*ended)
+
     def wait_for_renderer(self) -> None:
         for client in self.clients.values():
             wait_for(client, lambda mesh: not any(node.exploring for node in mesh.nodes))
@@ -100,6 +111,13 @@ class Farm:
             wait_for(client, lambda mesh: not mesh.jobs)
         self.set_rendering(True)
 
+    def forget_shots(self) -> None:
+        """Remove the recipes of a week whose jobs are deleted. Otherwise each week would list the shots of all earlier ones."""
+        for recipe in self.clients[DESK].paths.recipes.glob("*.recipe"):
+            recipe.unlink(missing_ok=True)
+        for folder in self.clients[DESK].paths.owners.glob("*/"):
+            shutil.rmtree(folder, ignore_errors=True)
+
 
 class VirtualFarm(Farm):
     command = "python -m tests.week"
@@ -111,6 +129,19 @@ class VirtualFarm(Farm):
     def pass_night(self) -> None:
         """Files get their times from the real clock, which must not catch up with the node's next start."""
         time.sleep(_NIGHT_SECONDS)
+
+    def expire_jobs(self) -> None:
+        """A week of gossip would take too long, so the nodes run for a while with the shortest `keep_days`."""
+        files = {machine: node.paths.config_file for machine, node in self.nodes.items()}
+        usual = {machine: file.read_text() for machine, file in files.items()}
+        for machine, file in files.items():
+            file.write_text(usual[machine].replace("[jobs]\n", f"[jobs]\nkeep_days = {_KEEP_DAYS}\n"))
+        self.restart(RACK, kill=False, meanwhile=lambda: None)
+        self.restart(DESK, kill=False, meanwhile=lambda: current_clock().jump(_KEEP_DAYS * 86_400))
+        time.sleep(_NIGHT_SECONDS)  # a node that has just started forgets nothing
+        for machine, file in files.items():
+            file.write_text(usual[machine])
+            self.restart(machine, kill=False, meanwhile=lambda: None)
 
     def moments(self) -> Iterator[None]:
         """Time passes only once both nodes are idle, so one look after a pause usually finds the end of the step."""

@@ -66,6 +66,12 @@ class Film(Studio):
         """The retouched files whose frames were rendered again."""
         self.backups: dict[str, object] = {}
         """What this machine had written to each frame's file before its last version."""
+        self.asked: dict[str, Shot] = {}
+        """Each shot as this machine has last requested it. A shot is left out if the manual does not say which request counts."""
+        self.forgotten: set[str] = set()
+        """The files that were written after a backup of the data folder that has been restored since."""
+        self.is_just_moved = False
+        """Until the next update, only the job file leads to the project's new place."""
         self.lights = Lights(self)
         for name in self.versions:
             self.save_source(name)
@@ -126,6 +132,16 @@ class Film(Studio):
     def set_length(self, name: str, length: int) -> None:
         self.shots[name] = replace(self.shots[name], length=length)
 
+    def add_shot(self, shot: Shot) -> None:
+        self.shots[shot.name], self.versions[shot.name] = shot, 1
+        self.save_source(shot.name)
+
+    def move(self) -> None:
+        self.folder = self.folder.rename(f"{self.folder}-moved")
+        self.is_just_moved = True
+        self.asked.clear()
+        self.backups.clear()
+
     def retouch(self, path: str) -> None:
         self.retouched[path] = stamp = Stamp(RETOUCHED, 0, self.model.take)
         (self.folder / path).write_bytes(png_of(stamp))
@@ -153,6 +169,7 @@ class Film(Studio):
                 if path.endswith(".png") and path in self.rendered and path not in self.foreign:
                     self.backups[path] = self.rendered[path]
                 self.spoiled.discard(path)
+                self.forgotten.discard(path)
                 self.rendered[path] = content
                 self.retouched.pop(path, None)
                 (self.foreign.add if is_foreign else self.foreign.discard)(path)

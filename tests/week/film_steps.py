@@ -14,8 +14,9 @@ from mesh.model.kinds import Kind
 from mesh.model.status import ENDED
 from mesh.model.verdict import Verdict
 from tests.support.real_nodes import PATIENCE
-from tests.week.film import FOLDER_MOVIE, Film
+from tests.week.film import FOLDER_MOVIE, Film, Shot
 from tests.week.film_rules import settle, shot_reports, summary_agrees, update_is_a_clean_render
+from tests.week.film_shot_rules import check_film_shots
 from tests.week.model import DESK, RACK
 from tests.week.routes import watched_status
 from tests.week.steps import Step, step
@@ -42,9 +43,22 @@ def run(film: Film, machine: str, *words: object) -> tuple[int, str]:
 def submit(film: Film, names: Iterable[str], *flags: str, machine: str = DESK) -> tuple[int, str]:
     shots = [shot for shot in film.shots.values() if shot.name in names]
     code, output = run(film, machine, "submit", film.save(".some.toml", film.job_file(shots)), *flags)
+    if machine == DESK and "--dry-run" not in flags:
+        _note_request(
+            film, shots, is_recorded=not code and flags[:1] != ("--skip-existing",) and "-o" not in flags
+        )
     if code < 2 and "--update" in flags and not {"--json", "--dry-run", "--deliver"}.intersection(flags):
         require(summary_agrees(code, output, len(shots)), output)
     return code, output
+
+
+def _note_request(film: Film, shots: Iterable[Shot], *, is_recorded: bool) -> None:
+    """A request that fails, or that skips all its frames, may or may not have changed what the shot is."""
+    for shot in shots:
+        if is_recorded:
+            film.asked[shot.name] = shot
+        elif film.asked.get(shot.name) != shot:
+            film.asked.pop(shot.name, None)
 
 
 def require(violations: Iterable[str], output: str) -> None:
@@ -55,7 +69,7 @@ def require(violations: Iterable[str], output: str) -> None:
 
 def left_to_do(film: Film) -> list[str]:
     """Update the film, and describe the shots that still needed work."""
-    reports = shot_reports(submit(film, SHOTS, "--update", "--json")[1])
+    reports = shot_reports(submit(film, film.shots, "--update", "--json")[1])
     return [
         f"{name} was left: {report['reason']}"
         for name, report in reports.items()
@@ -87,7 +101,7 @@ def _has_jobs(film: Film) -> list[str]:
 @film_step(7, only=lambda film: ["", "", *_readable(film)[::2]])
 def update(film: Film, only: str = "", restored: str = "") -> None:
     """A `restored` file has to be written like a missing one."""
-    names, before = [only] if only else SHOTS, film.files()
+    names, before = [only] if only else list(film.shots), film.files()
     before.pop(restored, None)
     code, output = submit(film, names, "--update", "--json")
     reports = shot_reports(output)
@@ -123,7 +137,7 @@ def update_with_mishap(film: Film, shot: str = "hall", mishap: str = "cancel") -
     farm, client = film.farm, film.client(DESK)
     farm.set_rendering(False)
     farm.set_conditions(film.model.take, [2] * (mishap == "failure"))
-    code, output = submit(film, SHOTS, "--update", "--deliver")
+    code, output = submit(film, film.shots, "--update", "--deliver")
     require(["it was refused"] * (code > 1), output)
     if mishap == "cancel":
         for job in client.jobs():
@@ -131,7 +145,7 @@ def update_with_mishap(film: Film, shot: str = "hall", mishap: str = "cancel") -
                 client.act(job.job, JobAction.CANCEL)
     elif mishap == "edit":
         edit(film, shot)
-        submit(film, SHOTS, "--update", "--deliver")
+        submit(film, film.shots, "--update", "--deliver")
     elif mishap == "restart":
         film.restart(DESK, kill=True)
     farm.set_rendering(True)
@@ -164,11 +178,17 @@ def update_after_pausing(film: Film, shot: str, then: str) -> None:
     """A change is submitted paused, and the artist has second thoughts before any frame is rendered."""
     edit(film, shot)
     submit(film, [shot], "--update", "--deliver", "--paused")
+    check_film_shots(film)
     if then == "undo":
         edit(film, shot, -1)
     else:
         film.set_length(shot, 1)
+    before, cut_frames = film.files(), map(film.shots[shot].path, range(film.shots[shot].length + 1, 4))
     update(film)
+    after = film.files()
+    require(
+        (f"the cut {path} was rendered" for path in cut_frames if after.get(path) != before.get(path)), ""
+    )
 
 
 @film_step(1, shot=lambda film: [name for name, shot in film.shots.items() if shot.movie or shot.package])
@@ -196,7 +216,7 @@ def update_by_watched_folder(film: Film) -> None:
     (film.folder / "job.toml").unlink()
     film.scan()
     settle(film)
-    reports = shot_reports(submit(film, SHOTS, "--update", "--json")[1])
+    reports = shot_reports(submit(film, film.shots, "--update", "--json")[1])
     is_stale = any(one["stays_stale"] for one in reports.values())
     require(
         [f"its state is {status['state']}"] * (status["state"] != ("failed" if is_stale else "done")),
@@ -258,7 +278,7 @@ def update_lights(film: Film, shots: str, after: str) -> None:
 def update_in_the_evening(film: Film, shot: str) -> None:
     """The film is submitted paused, a shot that waits gets a priority, and one command resumes everything."""
     edit(film, "hall")
-    _, output = submit(film, SHOTS, "--update", "--deliver", "--paused")
+    _, output = submit(film, film.shots, "--update", "--deliver", "--paused")
     for job in film.client(DESK).jobs():
         if job.name == shot and job.is_request and job.state not in ENDED:
             code, printed = run(film, DESK, "edit", job.short, "--priority=4")

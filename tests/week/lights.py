@@ -33,6 +33,11 @@ class Lights:
     def files(self) -> dict[str, object]:
         return {file.name: content_of(file.read_bytes()) for file in self.output.glob("*.png")}
 
+    def current_shots(self) -> set[str]:
+        """The names of the shots whose frame shows their present scene."""
+        versions = {name: self._versions[shot] for shot, name in self._names.items()}
+        return {name for name, version in versions.items() if self.expected[f"{name}.0001.png"] == version}
+
     def edit(self, shot: str) -> None:
         self._versions[shot] += 1
         self._studio.save(f"{self._project}/{self._scenes[shot]}", str(self._versions[shot]))

@@ -14,7 +14,10 @@ from tests.week import film_rules, rules
 from tests.week.drive_steps import DRIVE_STEPS
 from tests.week.farm import DISKS, Farm
 from tests.week.film import Film
+from tests.week.film_shot_rules import check_film_shots
 from tests.week.film_steps import FILM_STEPS
+from tests.week.shot_rules import check_shots
+from tests.week.shot_steps import SHOT_STEPS
 from tests.week.steps import STEPS
 from tests.week.studio import Studio
 
@@ -32,10 +35,12 @@ class Week:
         """The week of a `film` has its own steps and rules."""
         self.studio = Film(farm, disk, package=package) if film else Studio(farm, disk)
         self.steps = DRIVE_STEPS if disk == "drive" else FILM_STEPS if film else STEPS
+        if film:
+            self.steps = self.steps | SHOT_STEPS
         self._lines = [f"start(disk={disk!r}{', film=True' * film}{', package=True' * package})"]
 
-    def take(self, name: str, arguments: dict[str, object]) -> None:
-        """Take a step and check the rules. Raises WeekFailed."""
+    def take(self, name: str, arguments: dict[str, object], *, lists_shots: bool) -> None:
+        """Take a step and check the rules, with or without those for `mesh shots`. Raises WeekFailed."""
         studio, model = self.studio, self.studio.model
         self._lines.append(f"{name}({', '.join(f'{key}={value!r}' for key, value in arguments.items())})")
         logger.info("%s", self._lines[-1])
@@ -45,7 +50,10 @@ class Week:
             job = {"job": model.jobs[arguments["job"]]} if "job" in arguments else {}
             self.steps[name].function(studio, **arguments | job)
             model.run_until_idle()
-            (film_rules.settle if isinstance(studio, Film) else rules.check)(studio)
+            is_film = isinstance(studio, Film)
+            (film_rules.settle if is_film else rules.check)(studio)
+            if lists_shots:
+                (check_film_shots if is_film else check_shots)(studio)
         except Exception as error:
             text = shlex.quote("\n".join(self._lines).replace("'", '"'))
             raise WeekFailed(
@@ -54,23 +62,33 @@ class Week:
 
     def close(self) -> None:
         self.studio.close()
+        self.studio.farm.forget_shots()
 
 
-def replay(farm: Farm, text: str) -> None:
-    """Raises WeekFailed."""
+def replay(farm: Farm, text: str, *, always_lists: bool = True) -> None:
+    """Without `always_lists`, `mesh shots` is checked only after the last step, which is cheaper. Raises WeekFailed."""
     calls = [line.value for line in ast.parse("\n".join(map(str.strip, text.splitlines()))).body]
     (_, start), *steps = (
         (call.func.id, {one.arg: ast.literal_eval(one.value) for one in call.keywords}) for call in calls
     )
     with closing(Week(farm, **start)) as week:
-        for name, arguments in steps:
-            week.take(name, arguments)
+        for number, (name, arguments) in enumerate(steps, 1):
+            week.take(name, arguments, lists_shots=always_lists or number == len(steps))
 
 
 def generate(
-    farm: Farm, seeds: Iterable[int], steps: int = STEPS_A_WEEK, *, film: bool = False, drive: bool = False
+    farm: Farm,
+    seeds: Iterable[int],
+    steps: int = STEPS_A_WEEK,
+    *,
+    film: bool = False,
+    drive: bool = False,
+    always_lists: bool = True,
 ) -> Counter[str]:
-    """Run a week for each seed, and return how often each step was taken. Only a `film` can be on a `drive`. Raises WeekFailed."""
+    """Run a week for each seed, and return how often each step was taken. Raises WeekFailed.
+
+    Only a `film` can be on a `drive`. `always_lists` is as for `replay`.
+    """
     taken: Counter[str] = Counter()
     for random in map(Random, seeds):
         disk = "drive" if drive else random.choice(DISKS)
@@ -83,5 +101,5 @@ def generate(
                 if film and index in (0, steps - 1):
                     name, arguments = "update", {}
                 taken[name] += 1
-                week.take(name, arguments)
+                week.take(name, arguments, lists_shots=always_lists or index == steps - 1)
     return taken

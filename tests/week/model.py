@@ -114,6 +114,8 @@ class Job:
     is_early: bool = False
     rendered: dict[int, object] = field(default_factory=dict)
     failed: set[int] = field(default_factory=set)
+    states_whole_shot: bool = False
+    """Whether its frames come from a job file. Typed frames do not shorten a shot."""
     has_written: bool = False
     gave_back: dict[str, Job | None] = field(default_factory=dict)
     """The files that it has returned to their previous owners."""

@@ -8,6 +8,7 @@ import time
 from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
+from pathlib import Path
 
 from mesh.errors import MeshError
 from mesh.model.frames import format_frames
@@ -107,12 +108,21 @@ def by_add_on(studio: Studio, request: Request) -> None:
 
 def by_job_file(studio: Studio, *requests: Request) -> None:
     """The file is hidden from the watcher."""
-    _by_words(studio, requests, studio.save(f"{requests[0].shot}/.job.toml", _job_file(studio, requests)))
+    known = len(studio.model.jobs)
+    _by_words(studio, requests, _save_hidden_job_file(studio, requests))
+    for job in studio.model.jobs[known:]:
+        job.states_whole_shot = True
+
+
+def _save_hidden_job_file(studio: Studio, requests: Sequence[Request]) -> Path:
+    file = studio.save(f"{requests[0].shot}/.job.toml", _job_file(studio, requests))
+    studio.job_files[str(file)] = requests
+    return file
 
 
 def by_test_of_job_file(studio: Studio, request: Request) -> None:
     """Try the first frame of a job file in another folder. That makes no movie."""
-    file = studio.save(f"{request.shot}/.job.toml", _job_file(studio, [request]))
+    file = _save_hidden_job_file(studio, [request])
     test = replace(request, frames=request.frames[:1], folder="test", movie=False)
     words = ("--frames", test.frames[0], "-o", studio.folder / test.pattern, "--name", name_of(test))
     _by_words(studio, [test], file, *words)
@@ -185,6 +195,8 @@ def by_watched_folder(studio: Studio, request: Request, *, is_copied: bool = Fal
         model.job_files[shot] = replace(before, request=request, is_refused=False)
         return
     jobs = _record(studio, [request], refusal)
+    for job in jobs:
+        job.states_whole_shot = True
     model.job_files[shot] = (
         replace(before or JobFile(request), request=request, is_refused=True)
         if refusal

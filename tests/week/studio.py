@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 import shutil
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from concurrent.futures import Executor, Future
 from contextlib import suppress
 from functools import lru_cache
@@ -21,7 +21,7 @@ from mesh.services.watching.scanner import FolderScanner
 from mesh.services.watching.submission import submit_watched
 from tests.support.real_nodes import PATIENCE
 from tests.week.farm import Farm
-from tests.week.model import DESK, PLATE, Command, Job, Model, Stamp
+from tests.week.model import DESK, PLATE, Command, Job, Model, Request, Stamp
 from tests.week.painter import values_in, values_in_png
 from tools.harness.fork_server import fork
 
@@ -58,6 +58,12 @@ class Studio:
         self.commands: dict[Command, RunningCommand] = {}
         self.actor = DESK
         """The machine on which the last step was taken. Its views must be true at once, and the other's when it is idle."""
+        self.job_files: dict[str, Sequence[Request]] = {}
+        """What each job file asks for now, by its absolute path."""
+        self.version_numbers: dict[tuple[str, str], int | None] = {}
+        """The number that `mesh shots` has given to each job and each written file, by the shot's ID."""
+        self.compared_rows: dict[str, object] = {}
+        """Each shot's row as it was when it was last compared with a dry run."""
         self._started: list[RunningCommand] = []
         self.model.shots.append("010")
         for scene in ("bg", "comp"):

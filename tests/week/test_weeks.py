@@ -147,7 +147,7 @@ def watched_farm(farm, monkeypatch):
 
 @pytest.mark.parametrize("name", WEEKS)
 def test_a_second_pass_keeps_the_rules(watched_farm, name):
-    replay(watched_farm, f'start(disk="shared")\n{WEEKS[name]}')
+    replay(watched_farm, f'start(disk="shared")\n{WEEKS[name]}', always_lists=False)
 
 
 def test_a_movie_is_outdated_if_its_frames_are_replaced_while_its_submitter_is_off(watched_farm):
@@ -167,7 +167,7 @@ def test_no_renderer_writes_to_a_destination_that_was_changed(farm):
 
 @pytest.mark.parametrize("seed", range(1, 7))
 def test_a_generated_week_keeps_the_rules(farm, seed):
-    generate(farm, [seed])
+    generate(farm, [seed], always_lists=seed == 1)
 
 
 FILMS = {
@@ -230,6 +230,20 @@ FILMS = {
         edit(name="yard")
         update(only="yard")
         update_after_restoring(path="out/yard/yard.0001.png")""",
+    "added_shot_and_some_frames": """
+        update(only="hall")
+        add_shot()
+        update_one_frame(shot="hall", frame=2, edited=True)""",
+    "moved_project": """
+        update(only="yard")
+        move_project(paused="yard")""",
+    "restored_data_folder": """
+        update(only="hall")
+        restore_data_folder(shot="hall", paused=True)""",
+    "expired_jobs": """
+        update(only="hall")
+        expire_jobs()
+        lose_frames(shot="hall", frames=(2,))""",
     "watched_film": """
         update_by_watched_folder()
         edit(name="hall")
@@ -239,7 +253,7 @@ FILMS = {
 
 @pytest.mark.parametrize("name", FILMS)
 def test_an_update_gives_a_clean_render(farm, name):
-    replay(farm, f'start(disk="shared", film=True)\n{FILMS[name]}')
+    replay(farm, f'start(disk="shared", film=True)\n{FILMS[name]}', always_lists=False)
 
 
 DRIVES = {
@@ -262,9 +276,9 @@ DRIVES = {
 
 @pytest.mark.parametrize("name", DRIVES)
 def test_a_film_survives_its_drive(farm, name):
-    replay(farm, f'start(disk="drive", film=True)\nupdate()\n{DRIVES[name]}')
+    replay(farm, f'start(disk="drive", film=True)\nupdate()\n{DRIVES[name]}', always_lists=False)
 
 
 @pytest.mark.parametrize("seed", [1, 2])
 def test_a_generated_film_keeps_the_rules(farm, seed):
-    generate(farm, [seed], 15, film=True)
+    generate(farm, [seed], 15, film=True, always_lists=seed == 1)

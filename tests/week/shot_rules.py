@@ -1,0 +1,160 @@
+"""What `mesh shots` must report in a studio's week, whose requests are no updates."""
+
+from __future__ import annotations
+
+import json
+from collections import defaultdict
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from tests.week.model import DESK, DETACH, PLATE, Job, Model, Request, Stamp, path_of
+from tests.week.routes import keys_of
+from tests.week.shot_listing import (
+    STALE,
+    UP_TO_DATE,
+    agrees_with_dry_run,
+    dry_run,
+    frames_of,
+    listed_shots,
+    nothing_has_changed,
+    numbers_stay,
+    records,
+)
+from tests.week.studio import Studio, Violation, name_of
+
+Address = tuple[str, str]
+"""A shot's name, and the pattern of its frames without a version folder."""
+
+
+def check_shots(studio: Studio) -> None:
+    """Call this when the farm is idle. Raises Violation."""
+    before = records(studio)
+    rows = [row for row in listed_shots(studio) if row["destination"].startswith(f"{studio.folder}/")]
+    violations = [*nothing_has_changed(before, records(studio)), *numbers_stay(studio, rows)]
+    shots, listed = _shots(studio.model), set()
+    for row in rows:
+        pattern = row["destination"].removeprefix(f"{studio.folder}/") + ".png"
+        listed.add(address := (row["name"], _without_version(pattern)))
+        if jobs := shots.get(address):
+            violations += _state_is_true(studio.model, row, pattern, jobs)
+            violations += _activity_is_true(studio.model, row, jobs)
+            violations += _frames_were_asked_for(studio, row, address, jobs)
+            violations += _agrees_with_update(studio, row, jobs)
+    for address, jobs in shots.items():
+        if address not in listed and _is_plain(jobs) and not jobs[-1].deleted:
+            violations.append(f"the shot of {jobs[-1]} is not listed")
+    if violations:
+        raise Violation("\n".join((*violations, *map(json.dumps, rows))))
+
+
+def _without_version(pattern: str) -> str:
+    return "/".join(part for part in pattern.split("/") if not part.startswith("v0"))
+
+
+def _address(request: Request) -> Address:
+    return name_of(request), _without_version(request.pattern)
+
+
+def _shots(model: Model) -> dict[Address, list[Job]]:
+    """The artist's render jobs of each shot, the oldest first. A job that was given another destination is in both shots."""
+    shots: dict[Address, list[Job]] = defaultdict(list)
+    for job in model.jobs:
+        if job.output and not job.shot and DESK in (job.machine, job.output.machine):
+            for pattern in {_without_version(job.request.pattern), _without_version(job.output.pattern)}:
+                shots[name_of(job.request), pattern].append(job)
+    return shots
+
+
+def _is_plain(jobs: Sequence[Job]) -> bool:
+    """Whether the artist has submitted each job with the destination that it still has."""
+    return all(
+        job.machine == DESK and job.request.mode != DETACH and job.output.pattern == job.request.pattern
+        for job in jobs
+    )
+
+
+def _is_clean(model: Model, job: Job, frame: int, content: Stamp | None) -> bool:
+    """Whether a render of the present files could give this content."""
+    request, plate = job.request, Stamp(0, 0, 0)
+    if request.scene == "comp":
+        plate = model.files.get(f"{request.shot}/{PLATE}", plate)
+    version = model.scenes[request.shot, request.scene]
+    return content is not None and content == Stamp(version, frame, content.take, plate.version, plate.take)
+
+
+def _state_is_true(model: Model, row: dict, pattern: str, jobs: Sequence[Job]) -> Iterator[str]:
+    """The other rules have shown that the model's files are those on the disk."""
+    files = {frame: model.files.get(path_of(pattern, frame)) for frame in frames_of(row["frames"])}
+    is_clean = all(_is_clean(model, jobs[-1], frame, content) for frame, content in files.items())
+    if row["state"] == UP_TO_DATE and not (is_clean and files):
+        yield f"{pattern} is up to date, but holds {files}"
+    # A movie, an extra file or a change of the job that it comes after can also make a shot stale.
+    has_only_frames = not any(
+        job.request.movie or job.request.scene != "bg" or job.may_be_stale for job in jobs
+    )
+    is_own = all(
+        any(model.owner(path_of(pattern, frame)) is job and frame in job.output.written for job in jobs)
+        for frame in files
+    )
+    if row["state"] == STALE and is_clean and has_only_frames and is_own and _is_plain(jobs):
+        yield f"{pattern} is stale ({row['reason']}), but holds {files}"
+
+
+def _activity_is_true(model: Model, row: dict, jobs: Sequence[Job]) -> Iterator[str]:
+    """Each of these states needs a job that is in it."""
+    live = [one for job in jobs for one in job.newest.with_movie() if not one.deleted]
+    is_unfinished = any(not job.ended or model.is_under_way(job) for job in live)
+    causes = {
+        "paused": any(not job.ended and (job.paused or job.is_scouted) for job in live),
+        "failed": any(job.failed for job in live),
+        "rendering": is_unfinished,
+        "waiting": is_unfinished,
+    }
+    if not causes.get(row["state"], True):
+        yield f"{row['name']} is {row['state']} ({row['reason']}), but none of {live} is"
+
+
+def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Sequence[Job]) -> Iterator[str]:
+    """A job file states all frames of a shot, and typed frames are added to them. A changed job file is followed."""
+    frames, last = frames_of(row["frames"]), jobs[-1]
+    in_file = (one for one in studio.job_files.get(row["film"], ()) if _address(one) == address)
+    if not _is_plain(jobs) or any(frames == set(request.frames) for request in in_file):
+        return
+    alike = (
+        job for job in studio.model.jobs if name_of(job.request) == row["name"]
+    )  # a copy brings its frames
+    if not frames <= {
+        frame for job in (alike if studio.model.shots[1:] else jobs) for frame in job.request.frames
+    }:
+        yield f"{row['name']} has the frames {row['frames']}, which were not all requested"
+    if last.deleted or last.cancelled or any(job.successor for job in jobs):
+        return
+    asked = set(last.request.frames)
+    if not (frames == asked if last.states_whole_shot else frames >= asked):
+        yield f"{row['name']} has the frames {row['frames']}, but {last} has asked for {asked}"
+
+
+def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Iterator[str]:
+    """Each shot needs a command of its own, so only one whose row has changed is planned again."""
+    summary = row["state"], row["reason"], row["frames"], row["version"]
+    is_known, studio.compared_rows[row["shot"]] = studio.compared_rows.get(row["shot"]) == summary, summary
+    options = {
+        (job.request.movie, job.request.frame_timeout, bool(job.request.version_folder)) for job in jobs
+    }
+    if is_known or len(options) > 1 or not _is_plain(jobs):  # the model does not know whose options count
+        return
+    if (
+        row["state"] == STALE and jobs[-1].request.scene == "comp"
+    ):  # it may wait for a plate that is not planned here
+        return
+    request = replace(
+        jobs[-1].request,
+        frames=tuple(sorted(frames_of(row["frames"]))),
+        existing="",
+        mode="",
+        after=None,
+        waits_for_files=False,
+    )
+    table = "".join(f"{key} = {json.dumps(value)}\n" for key, value in keys_of(studio, request).items())
+    plans = dry_run(studio, studio.save(f"{request.shot}/.dry-run.toml", table))
+    yield from agrees_with_dry_run(row, plans.get(row["name"]))

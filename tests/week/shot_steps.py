@@ -1,0 +1,141 @@
+"""The steps of a film's week after which no single job describes a shot. Most also check `mesh shots` half-way."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from functools import partial
+
+from mesh.model.status import ENDED, JobStatus
+from tests.week.film import Film, Shot
+from tests.week.film_rules import settle
+from tests.week.film_shot_rules import check_film_shots
+from tests.week.film_steps import PLATES, edit, require, run, submit, update
+from tests.week.model import DESK
+from tests.week.shot_listing import STALE, listed_shots
+from tests.week.steps import Step, step
+
+SHOT_STEPS: dict[str, Step] = {}
+shot_step = partial(step, steps=SHOT_STEPS)
+_ADDED = Shot("inn", "tree")
+
+
+def _own_shots(film: Film) -> list[str]:
+    """The plates of which this machine has written every file, and whose files nobody has touched."""
+    own = film.files().keys() - film.foreign - film.retouched.keys()
+    return [name for name in PLATES if own.issuperset(film.shots[name].files)]
+
+
+def _has_no_requests(film: Film) -> bool:
+    return all(job.state in ENDED for job in film.farm.clients[DESK].jobs())
+
+
+def _delete(film: Film, jobs: Sequence[JobStatus]) -> None:
+    if jobs:
+        film.client(DESK).delete_jobs(*(job.job for job in jobs))
+
+
+@shot_step(1, name=lambda film: [_ADDED.name] * (_ADDED.name not in film.shots))
+def add_shot(film: Film, name: str = _ADDED.name) -> None:
+    """A shot that was just added to the job file is listed before it is submitted, also without naming that file."""
+    update(film)
+    film.add_shot(_ADDED)
+    film.save(".some.toml", film.job_file(film.shots.values()))
+    states = [row["state"] for row in listed_shots(film) if row["name"] == name]
+    require([f"the new shot is listed as {states}"] * (states != [STALE]), "")
+
+
+@shot_step(2, shot=_own_shots, frame=(1, 2), edited=(True, False))
+def update_one_frame(film: Film, shot: str, frame: int, edited: bool) -> None:
+    """That does not shorten the shot. After an edit, its folder mixes two versions."""
+    update(film, only=shot)
+    own = film.shots[shot]
+    frame = min(frame, own.length)
+    if edited:
+        edit(film, shot)
+    before = film.files()
+    code, output = run(film, DESK, "submit", film.folder / ".some.toml", "--update", f"--frames={frame}")
+    require(["it has failed"] * code, output)
+    after = film.files()
+    written = {path for path in own.files if after[path] != before[path]}
+    expected = {path for path, its in own.files.items() if edited and its == frame}
+    require([f"it has written {written}"] * (written != expected), output)
+
+
+@shot_step(2, shot=_own_shots, frames=((1,), (2,), (1, 3)))
+def lose_frames(film: Film, shot: str, frames: Sequence[int]) -> None:
+    """The shot keeps its length and its version when they are rendered again."""
+    update(film, only=shot)
+    version = check_film_shots(film)[shot]["version"]
+    for path, frame in film.shots[shot].files.items():
+        if frame in frames:
+            film.delete(path)
+    update(film, only=shot)
+    found = check_film_shots(film)[shot]["version"]
+    require([f"version {version} has become version {found}"] * (found != version), "")
+
+
+@shot_step(1)
+def expire_jobs(film: Film) -> None:
+    """A shot outlives its jobs."""
+    before = check_film_shots(film)
+    done = {job.job for job in settle(film) if job.verdict == "current" and not job.is_request}
+    film.farm.expire_jobs()
+    require(["no job has expired"] * bool(done and done <= {job.job for job in settle(film)}), "")
+    for name, row in check_film_shots(film).items():
+        was, now = ((one["state"], one["frames"], one["version"]) for one in (before[name], row))
+        require([f"{name} was {was}, and is {now}"] * (was[0] == "up-to-date" and was != now), "")
+
+
+def _can_be_moved(film: Film) -> list[str]:
+    """The frames of a drive stay where they are, and a colleague's records do not follow a project."""
+    can_move = not (film.drive or film.foreign or film.retouched) and _has_no_requests(film)
+    return ["", "hall", "yard"] * can_move
+
+
+@shot_step(2, paused=_can_be_moved)
+def move_project(film: Film, paused: str = "") -> None:
+    """No current frame is rendered again, and no job writes to the old place. The shot `paused` has a paused change."""
+    if paused:
+        edit(film, paused)
+        submit(film, [paused], "--update", "--deliver", "--paused")
+    old = film.folder
+    film.move()
+    check_film_shots(film)
+    update(film)
+    film.is_just_moved = False
+    require([f"{old} was created again"] * old.exists(), "")
+    # Other steps find jobs by the name of their shot.
+    _delete(film, [job for job in settle(film) if job.destination.startswith(f"{old}/")])
+
+
+def _can_be_restored(film: Film) -> list[str]:
+    return _own_shots(film) if _has_no_requests(film) else []
+
+
+@shot_step(1, shot=_can_be_restored, paused=(False, True))
+def restore_data_folder(film: Film, shot: str, paused: bool = False) -> None:
+    """The backup knows neither the last version of a shot nor its files. It may have a paused version before that one."""
+    if paused:
+        edit(film, shot)
+        submit(film, [shot], "--overwrite", "--deliver", "--paused")
+    backup, known, before = film.back_up(DESK), film.client(DESK).jobs(), film.files()
+    edit(film, shot)
+    submit(film, [shot], "--update")
+    settle(film)
+    newer = film.files()
+    film.forgotten |= {path for path in newer if newer[path] != before.get(path)}
+    film.restore_backup(DESK, backup)
+    film.version_numbers.clear()
+    film.asked.pop(shot, None)
+    for by in (0, -1, 1):  # also with the scene that the backup takes for rendered
+        edit(film, shot, by)
+        check_film_shots(film)
+    require(["the restored node has written files"] * (film.files() != newer), "")
+
+    # The manual's advice is to delete such files.
+    finished = {job.job for job in known if job.state in ENDED}
+    _delete(film, [job for job in film.client(DESK).jobs() if job.job not in finished])
+    for path in sorted(film.forgotten):
+        film.delete(path)
+    film.forgotten.clear()
+    update(film)
