@@ -211,7 +211,8 @@ class ShotCheck:
         assert update is not None, "a check plans only updates"
         destination = os.path.abspath(job.pattern.folder / job.pattern.stem)
         remark = "; ".join(remarks_on(job, update, is_current=True))
-        found = ShotFinding(shot_plan(job, update), time.time_ns() // 1_000_000, remark=remark)
+        plan = shot_plan(job, replace(update, controls=()))  # a change of controls makes no shot stale
+        found = ShotFinding(plan, time.time_ns() // 1_000_000, remark=remark)
         if update.missing_drive:
             details = (f"Mount the drive at {update.missing_drive}.",)
             found = ShotFinding(obstacle=_ABSENT, details=details, is_unreachable=True)

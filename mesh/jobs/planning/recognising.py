@@ -22,6 +22,7 @@ from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.jobs.planning.file_states import FileState
 from mesh.jobs.planning.shot_recipes import result_options
+from mesh.jobs.results.claims import ClaimRecord, local_record
 from mesh.jobs.results.collection import Collector
 from mesh.jobs.results.line_log import LineLog
 from mesh.jobs.results.outputs import OutputPattern, name_key
@@ -56,7 +57,10 @@ def recognise_copies(
             if records.recipe(copy) is None:
                 origin = recipe.copied_from or recipe.folder
                 # Its request names the original's files. The update records its own.
-                records.save(copy, replace(recipe, folder=folder, scan={}, copied_from=origin, request=None))
+                recipe = replace(recipe, folder=folder, scan={}, copied_from=origin, request=None)
+                if recipe.version and recipe.version.number in _numbers_in(records, folder, recipe.name):
+                    recipe = replace(recipe, version=None)
+                records.save(copy, recipe)
                 if stored := records.summaries.stored_scene(receipt.job):
                     records.summaries.record_stored(copy, stored)
             found.append((path, receipt._replace(job=copy)))
@@ -70,6 +74,15 @@ def recognise_copies(
             digest = receipt.digest if records.digest(path) == receipt.digest else ""
             found.append((file, receipt._replace(job=copies[receipt.job], digest=digest)))
     records.receipts.add(folder, found)
+
+
+def _numbers_in(records: Records, folder: str, shot: str) -> set[int]:
+    """The numbers that the shot's versions were given in this folder before its copied files were recognised."""
+    with suppress(OSError):
+        claims = ClaimRecord(local_record(records.paths.owners, folder)).newest_first(strict=False)
+        recipes = filter(None, (records.recipe(claim.job) for _, claim in claims))
+        return {recipe.version.number for recipe in recipes if recipe.version and recipe.name == shot}
+    return set()
 
 
 def _origin(

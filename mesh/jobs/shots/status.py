@@ -53,7 +53,7 @@ def status_of(history: ShotHistory, finding: ShotFinding | None = None) -> ShotS
         checked_ms=finding.checked_ms if finding.plan else 0,
         film=film.file if film else "",
         destination=os.path.join(place.folder, place.stem) if place else finding.destination,
-        versions=tuple(map(_version_status, history.versions)),
+        versions=tuple(map(_version_status, _listed_versions(history))),
     )
 
 
@@ -81,6 +81,19 @@ def _reason_of(activity: Activity, history: ShotHistory) -> str:
 def _what_is_lacking(history: ShotHistory) -> str:
     older = [frame for frame in history.lacking() if history.holder(frame)]
     return f"another version has written {frames_in_words(older)}" if older else ""
+
+
+def _listed_versions(history: ShotHistory) -> list[Version]:
+    """The planner cannot find a version that was deleted before it wrote a file, so the next one gets its number and its place."""
+    last = {version.number: version for version in history.versions}
+    return [
+        version
+        for version in history.versions
+        if version.number is None
+        or last[version.number] is version
+        or version.held
+        or any(take.status for take in version.takes)
+    ]
 
 
 def _version_status(version: Version) -> VersionStatus:

@@ -1,0 +1,80 @@
+"""The versions and reasons that `mesh shots` lists after unusual requests."""
+
+from __future__ import annotations
+
+import shutil
+import sys
+from contextlib import closing
+
+import pytest
+
+from tests.week.farm import virtual_farm
+from tests.week.film import Film
+from tests.week.film_rules import settle
+from tests.week.film_steps import edit
+from tests.week.model import DESK
+from tests.week.routes import NEXT_MONTH
+from tests.week.shot_listing import listed_shots
+from tests.week.waiting import rows, send, succeed
+
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+
+
+@pytest.fixture(scope="module")
+def farm(tmp_path_factory):
+    with virtual_farm(tmp_path_factory.mktemp("versions")) as running:
+        yield running
+
+
+@pytest.fixture
+def film(farm):
+    with closing(Film(farm, "local")) as studio:
+        farm.set_conditions(0, ())
+        send(studio, "command", "hall", update=True)
+        settle(studio)
+        yield studio
+    farm.forget_shots()
+
+
+def hall(film):
+    (row,) = (row for row in listed_shots(film, "hall") if row["destination"].startswith(f"{film.folder}/"))
+    return row
+
+
+def numbers(film):
+    return [version["number"] for version in hall(film)["versions"]]
+
+
+def test_a_version_that_was_deleted_unrendered_is_not_listed_beside_the_next(film):
+    edit(film, "hall")
+    send(film, "command", "hall", update=True, paused=True)
+    succeed(film, "cancel", paused := rows(film, "hall")[0].job)
+    settle(film)
+    film.client(DESK).delete_jobs(paused)
+    settle(film)
+    edit(film, "hall")
+
+    send(film, "command", "hall", update=True)
+    settle(film)
+
+    assert numbers(film) == [1, 2]
+
+
+def test_copied_frames_do_not_share_the_number_of_a_version_that_was_submitted_there(film):
+    film.folder = shutil.copytree(film.folder, film.folder.with_name("copy"), symlinks=True)
+    edit(film, "hall")
+    send(film, "command", "hall", overwrite=True, paused=True)
+
+    send(film, "command", "hall", update=True, paused=True)
+
+    assert numbers(film) == [None, 1]
+
+
+def test_the_reason_of_a_stale_shot_does_not_propose_to_remove_its_controls(film):
+    edit(film, "hall")
+    send(film, "command", "hall", overwrite=True, frames="2", start_at=NEXT_MONTH)
+
+    row = hall(film)
+
+    assert row["state"] == "stale"
+    assert "--start-at" not in row["reason"]
