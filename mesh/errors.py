@@ -4,6 +4,9 @@ A message is a format string that says what is wrong, where, and what to do next
 the class's code, and shows a traceback only with `--debug`. Nothing else in the project turns exceptions into messages.
 Each package defines its own errors.
 
+Advice that a form or a panel words differently is marked in the format string: `or {@allow-missing:use --allow-missing}`.
+A terminal shows the text after the colon. Other views get the message in parts, and choose their words by the mark's name.
+
 If a request can have several problems, `Mistakes` collects them so that they are reported together.
 """
 
@@ -11,9 +14,12 @@ from __future__ import annotations
 
 import inspect
 import string
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from dataclasses import field, replace
 from enum import IntEnum
 from types import TracebackType
+
+from mesh.lazy.dataclasses import dataclass
 
 
 class ExitCode(IntEnum):
@@ -34,6 +40,77 @@ class _MessageFormatter(string.Formatter):
         if conversion == "r" and isinstance(value, str):
             return repr(value).replace("\\\\", "\\")
         return super().convert_field(value, conversion)
+
+
+@dataclass(frozen=True, slots=True)
+class MessagePart:
+    """A piece of a message. The pieces' texts add up to the whole message."""
+
+    text: str
+    proposal: str = ""
+    """Names the advice that the text gives in a terminal's words, such as `allow-missing`. Show the text if you do not know it."""
+    facts: dict[str, str] = field(default_factory=dict, hash=False)
+    """The values in that advice."""
+
+
+class MarkedText(str):
+    """A text that knows its proposals. They survive as a value of `marked` or as a detail of an error, but not in an f-string."""
+
+    parts: tuple[MessagePart, ...]
+
+    def __new__(cls, parts: Iterable[MessagePart]) -> MarkedText:
+        joined: list[MessagePart] = []
+        for part in parts:
+            if joined and not (part.proposal or joined[-1].proposal):
+                joined[-1] = MessagePart(joined[-1].text + part.text)
+            elif part.text:
+                joined.append(part)
+        text = super().__new__(cls, "".join(part.text for part in joined))
+        text.parts = tuple(joined)
+        return text
+
+    def __getnewargs__(self) -> tuple[tuple[MessagePart, ...]]:  # type: ignore[override]
+        return (self.parts,)
+
+    def cleaned(self, clean: Callable[[str], str]) -> MarkedText:
+        """Apply `clean` to every text, for example to remove a private path."""
+        return MarkedText(
+            replace(
+                part, text=clean(part.text), facts={name: clean(fact) for name, fact in part.facts.items()}
+            )
+            for part in self.parts
+        )
+
+    def reworded(self, words: Mapping[str, str]) -> MarkedText:
+        """`words` has a format string for each proposal that it replaces, which may use the proposal's facts."""
+        return MarkedText(
+            MessagePart(words[part.proposal].format_map(part.facts)) if part.proposal in words else part
+            for part in self.parts
+        )
+
+
+def marked(template: str, /, **values: object) -> MarkedText:
+    """Fill in a format string that may mark proposals. Only the template is read, so no value can pose as a proposal."""
+    return MarkedText(_parts(template, values))
+
+
+def _parts(template: str, values: Mapping[str, object]) -> Iterator[MessagePart]:
+    formatter = _MessageFormatter()
+    for literal, name, spec, conversion in formatter.parse(template):
+        yield MessagePart(literal)
+        if name is None or spec is None:
+            continue
+        if name.startswith("@"):
+            facts = {used: str(values[used]) for _, used, _, _ in formatter.parse(spec) if used}
+            yield MessagePart(formatter.vformat(spec, (), values), name[1:], facts)
+            continue
+        value = formatter.convert_field(formatter.get_field(name, (), values)[0], conversion)
+        if isinstance(value, MeshError):
+            value = value.marked_text
+        if isinstance(value, MarkedText) and not spec:
+            yield from value.parts
+        else:
+            yield MessagePart(format(value, formatter.vformat(spec, (), values)))
 
 
 class MeshError(Exception):
@@ -57,8 +134,20 @@ class MeshError(Exception):
         self.details = details
 
     def __str__(self) -> str:
-        sentence = " ".join(inspect.getdoc(type(self)).split())  # type: ignore[union-attr]
-        return _MessageFormatter().vformat(sentence, (), self.details)
+        return str(self.marked_text)
+
+    @property
+    def marked_text(self) -> MarkedText:
+        """The message with its proposals."""
+        return marked(self._template(), **self.details)
+
+    def statement_and_remedy(self) -> tuple[str, str]:
+        """Return the first sentence of the class's format string and the rest, both filled in."""
+        statement, _, remedy = self._template().partition(". ")
+        return str(marked(statement, **self.details)), str(marked(remedy, **self.details))
+
+    def _template(self) -> str:
+        return " ".join(inspect.getdoc(type(self)).split())  # type: ignore[union-attr]
 
     @property
     def each(self) -> tuple[MeshError, ...]:
@@ -79,7 +168,8 @@ class SeveralErrors(MeshError):
 
     def __init__(self, errors: Iterable[MeshError]) -> None:
         self._each = tuple(errors)
-        super().__init__(sentences=" ".join(map(str, self._each)))
+        spaced = (part for error in self._each for part in (MessagePart(" "), *error.marked_text.parts))
+        super().__init__(sentences=MarkedText(list(spaced)[1:]))
         codes = [error.exit_code for error in self._each]
         self.exit_code = ExitCode.USAGE if ExitCode.USAGE in codes else codes[0]
 

@@ -11,7 +11,7 @@ from mesh.model.delivery import DeliveryState
 from mesh.model.problems.kinds import job_controls, job_results, reported
 from mesh.model.problems.problem import FARM, Problem, Topic, message_of
 from mesh.model.requests import BlockerKind
-from mesh.model.status import JobState, JobStatus, MeshStatus
+from mesh.model.status import EventStatus, JobState, JobStatus, MeshStatus
 from mesh.model.status_problems import problem_of, ref_of, with_problem, without_obsolete_problems
 
 T = TypeVar("T")
@@ -38,6 +38,10 @@ def _adapted(value: Any) -> Any:
     if is_dataclass(value) and not isinstance(value, type):
         return replace(value, **{field.name: _adapted(getattr(value, field.name)) for field in fields(value)})
     return value
+
+
+def failure_reason(event: EventStatus) -> str:
+    return event.reason or event.text.partition(": ")[2]
 
 
 def farm_problems(alone: str) -> tuple[Problem, ...]:

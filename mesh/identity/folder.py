@@ -152,7 +152,7 @@ def load(folder: Path, now: datetime | None = None) -> Identity:
         again = _reissue_node(folder, root, own_issuer, now)
         if again is None:
             raise
-        logger.warning("%s could not be used and was replaced.", str(error).partition(" cannot be used")[0])
+        logger.warning("%s could not be used and was replaced.", error.details["path"])
         node_key, node, own_issuer = again
         issuer = own_issuer
     identity = Identity(

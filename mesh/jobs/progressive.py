@@ -7,7 +7,7 @@ from dataclasses import replace
 from typing import Any, TypeVar
 
 from mesh.engines.contract import Engine
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.model.progressive import (
     DEFAULT_SAMPLES,
     MAX_SYNC_INTERVAL,
@@ -61,5 +61,9 @@ def check_single_frame(frames: Sequence[int]) -> None:
     """Raises BadProgressive."""
     if len(frames) > 1:
         raise BadProgressive(
-            reason=f"it has {len(frames)} frames. Choose one, for example with --frames={frames[0]}"
+            reason=marked(
+                "it has {count} frames. Choose one{@one-frame:, for example with --frames={frame}}",
+                count=len(frames),
+                frame=frames[0],
+            )
         )

@@ -54,7 +54,7 @@ _OLDER_NODE = "the node on this machine still runs an older release. Restart it"
 
 
 class BadJobName(MeshError):
-    """The job name {name!r} cannot be used: {reason}. Choose another with --name."""
+    """The job name {name!r} cannot be used: {reason}. Choose another {@with-name:with --name}."""
 
     kind = "BadJobName"
     exit_code = ExitCode.USAGE
@@ -100,6 +100,8 @@ class JobWish:
     """Render at this percentage of the scene's resolution, in place of `Wish.size`."""
     chosen_libraries: tuple[str, ...] = field(default=(), kw_only=True)
     """Those of `libraries` that come with the request. The node needs them for files that are found while rendering."""
+    is_from_addon: bool = field(default=False, kw_only=True)
+    """Its user has the add-on's list of library folders, so a refusal proposes that list instead of mesh.toml."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -307,7 +309,9 @@ def _prepare(job: JobWish) -> Prepared:
         if not job.allow_outside and job.confined_to is None:
             extras = set(found.extras)
             by_scene = [file for file in files if file.tree_path not in extras or file is files[0]]
-            check_outside(by_scene, plan.project, job.libraries, job.chosen_libraries)
+            check_outside(
+                by_scene, plan.project, job.libraries, job.chosen_libraries, from_addon=job.is_from_addon
+            )
         plan = job.engine.examine(wish, plan, {file.tree_path: file.local for file in files})
     lacking: tuple[MeshError, ...] = ()
     try:
@@ -487,11 +491,13 @@ def submit(
     warn: Callable[[str], None] = lambda _warning: None,
     progress: Progress = lambda _transfer: None,
     submitted_by: str = "",
+    warn_of_machines: Callable[[str], None] | None = None,
 ) -> SubmitReceipt:
     """Uploads the files that the node does not have yet, then submits the job.
 
     `sent` is called with the size of each file, `submits` just before the job may come to exist, and `warn` with each
     warning about the chosen build. `progress` is called about twice a second while files are stored.
+    If `warn_of_machines` is given, it gets the warning that few machines can render the job.
     Raises NoBuild, UnreadableSceneFile, FileChanged and the node's errors, such as DiskFull.
     """
     client.check(CheckRequest(prepared.terms))
@@ -520,12 +526,12 @@ def submit(
         return receipt  # the job was accepted, and only the warning is lost
     exploring = {node.node for node in mesh.nodes if node.exploring}
     if machines and (machines.lacking - exploring or machines.unreachable):
-        warn(machines.text)
+        (warn_of_machines or warn)(machines.text)
     return receipt
 
 
 class FramesUnknown(MeshError):
-    """With --wait-for-files, {scene} is read only later, so its frame range is unknown. Specify the frames with --frames."""
+    """With --wait-for-files, {scene} is read only later, so its frame range is unknown. Specify the frames {@with-frames:with --frames}."""
 
     exit_code = ExitCode.USAGE
 

@@ -24,15 +24,15 @@ class BadMovieExtension(MeshError):
 
 
 class BadMovieSize(MeshError):
-    """The frames are {width}x{height}, but {codec} needs {needs}. Render at another resolution, or encode a .mov file with
-    --preset prores4444, which accepts any size."""
+    """The frames are {width}x{height}, but {codec} needs {needs}. Render at another resolution, or {@any-size-preset:encode a .mov
+    file with --preset prores4444}, which accepts any size."""
 
     exit_code = ExitCode.USAGE
 
 
 class MixedFrameSizes(MeshError):
     """{name} is {found}, but the movie is {expected}. All frames of a movie must have the same size. Render that frame
-    again, or leave it out with --frames. If all of a job's frames are {found}, submit it with that --resolution."""
+    again, or leave it out {@with-frames:with --frames}. If all of a job's frames are {found}, submit it with that --resolution."""
 
 
 class UnreadableFrame(MeshError):
@@ -47,7 +47,7 @@ class UnusableSound(MeshError):
 
 class WrongSoundLength(MeshError):
     """The sound in {path} lasts {sound:.3f} s, but {frames} frames at {rate:.5g} fps last {movie:.3f} s. Export the sound
-    for the same frames, check --fps and --frames, or name the frame at which it starts with --sound-start."""
+    for the same frames, {@check-timing:check --fps and --frames, or name the frame at which it starts with --sound-start}."""
 
     exit_code = ExitCode.USAGE
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from enum import StrEnum
 
+from mesh.errors import MeshError
 from mesh.lazy.dataclasses import dataclass
 
 
@@ -61,6 +62,9 @@ def failed(check: str, message: str, fix: str) -> CheckResult:
 
 
 def from_error(check: str, error: object) -> CheckResult:
-    """Split one of our error messages into its first sentence, which states the problem, and the remedy that follows."""
-    message, _, fix = str(error).partition(". ")
+    """An error's first sentence states the problem, and the rest is its remedy. Programs may also pass such a text."""
+    if isinstance(error, MeshError):
+        message, fix = error.statement_and_remedy()
+    else:
+        message, _, fix = str(error).partition(". ")
     return failed(check, f"{message.rstrip('.')}.", fix or "Correct that, and start the node again.")

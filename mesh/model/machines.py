@@ -33,15 +33,15 @@ class Hold(IntEnum):
 _TEXTS: dict[int, tuple[str, str]] = {
     Hold.NONE: ("", ""),
     Hold.DRAINED: ("drained", " until resumed"),
-    Hold.OFF_SCHEDULE: ("outside its hours", ""),
+    Hold.OFF_SCHEDULE: ("outside {its} hours", ""),
     Hold.IN_USE: ("in use", " until idle again"),
     Hold.LOADED: ("running other programs", " until idle again"),
-    Hold.BUSY: ("busy", " until its user frees it"),
+    Hold.BUSY: ("busy", " until {its} user frees it"),
     Hold.STOPPING: ("stopping", ""),
     Hold.RESTARTING: ("restarting", ""),
-    Hold.RECONFIGURING: ("changing its settings", ""),
+    Hold.RECONFIGURING: ("changing {its} settings", ""),
     Hold.LIVE: ("rendering a live view", ""),
-    Hold.LOCAL_RENDER: ("rendering for its user", ""),
+    Hold.LOCAL_RENDER: ("rendering for {its} user", ""),
 }
 
 
@@ -52,9 +52,12 @@ def hold_name(hold: int) -> str:
     return Hold(hold).name.lower().replace("_", "-") if hold else ""
 
 
-def hold_text(hold: int, until_ms: int, now_ms: int) -> str:
-    """Return text that can follow "it is", such as `outside its hours until Mon 19:00`, in this machine's time zone."""
-    text, open_end = _TEXTS.get(hold, ("not rendering", ""))
+def hold_text(hold: int, until_ms: int, now_ms: int, its: str = "its") -> str:
+    """Return text that can follow "it is", such as `outside its hours until Mon 19:00`, in this machine's time zone.
+
+    For several machines, `its` is `their`.
+    """
+    text, open_end = (words.format(its=its) for words in _TEXTS.get(hold, ("not rendering", "")))
     return f"{text} until {moment(until_ms, now_ms)}" if text and until_ms else text + open_end
 
 

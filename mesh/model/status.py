@@ -503,6 +503,8 @@ class EventStatus:
     text: str
     node: str | None = None
     job: str | None = None
+    reason: str = ""
+    """For `unit-failed`: the cause alone, which is the same for frames that failed alike."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -91,7 +91,7 @@ def _file_cues(package: Package, clip: Resource, *, is_imf: bool) -> list[Cue]:
         try:
             return parse_ttml(document.decode("utf-8-sig", "replace"), keeps_layout=False).cues
         except UnreadableText as error:
-            raise Malformed(f"their document {str(error).partition('. ')[0]}") from error
+            raise Malformed(f"their document {error.reason}") from error
 
 
 def _cinema_cues(root: Element) -> Iterator[Cue]:

@@ -5,6 +5,8 @@ from __future__ import annotations
 from starlette.responses import JSONResponse
 from starlette.types import ASGIApp, Message, Receive, Scope, Send
 
+from mesh.api.bodies.core import Refusal
+from mesh.api.convert import to_json
 from mesh.errors import MeshError
 
 
@@ -15,9 +17,7 @@ def answer_error(error: MeshError, status: int) -> JSONResponse:
 
 
 def _refusal(error: MeshError) -> dict[str, object]:
-    refusal: dict[str, object] = {"error": str(error), "kind": error.kind, "exit_code": int(error.exit_code)}
-    if error.needs_person:
-        refusal["needs_person"] = True
+    refusal: dict[str, object] = to_json(Refusal.of(error))
     return refusal
 
 

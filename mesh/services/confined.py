@@ -36,7 +36,7 @@ def ask_child(module: str, task: object, environment: Mapping[str, str], max_byt
         refusals = from_json(tuple[Refusal, ...], json.loads(output.read(_MAX_REFUSAL_BYTES)))
     mistakes = Mistakes()
     for refusal in refusals:
-        mistakes.add(from_node(refusal.error, refusal.kind, ExitCode.USAGE))
+        mistakes.add(from_node(refusal.marked_text, refusal.kind, ExitCode.USAGE))
     mistakes.tell()
     raise ValueError("the child gave no reason")
 
@@ -47,5 +47,5 @@ def answer(files: Iterable[str | Path], read: Callable[[], bytes]) -> None:
     try:
         sys.stdout.buffer.write(read())
     except MeshError as error:
-        json.dump(to_json([Refusal(str(one), one.kind, one.exit_code) for one in error.each]), sys.stdout)
+        json.dump(to_json([Refusal.of(one) for one in error.each]), sys.stdout)
         sys.exit(1)

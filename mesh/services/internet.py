@@ -36,9 +36,9 @@ _NOTICE = (
 
 
 class PortNotOpen(MeshError):
-    """Machines on the internet cannot reach this one yet. To let your router open a port, run `mesh port open` on
-    {name}, and create the invite again. If you have forwarded a port yourself or use a VPN, run `mesh invite --at
-    ADDRESS:{port}`."""
+    """Machines on the internet cannot reach this one yet. To let your router open a port, {@open-port:run `mesh port open`
+    on {name}}, and create the invite again. If you have forwarded a port yourself or use a VPN,
+    {@invite-at:run `mesh invite --at ADDRESS:{port}`}."""
 
     kind = "PortNotOpen"
 

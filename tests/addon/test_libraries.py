@@ -91,7 +91,9 @@ def refusal(home, spec):
     return for_blender(str(raised.value))
 
 
-def test_the_refusal_names_the_folder_that_lets_the_press_through(home, installation):
+def test_the_refusal_names_the_folder_that_lets_the_press_through(home, installation, monkeypatch):
+    assert "libraries = [" in refusal(home, pressed(home, installation, "maps/wood.png"))
+    monkeypatch.setenv(VARIABLE, installation.press_environment()[VARIABLE])
     message = refusal(home, pressed(home, installation, "maps/wood.png"))
     assert message.endswith(f"""add "{home}/maps" under “Library Folders” in this add-on's preferences.""")
     assert options_in(message) == ["--allow-outside"]
@@ -214,7 +216,8 @@ def test_a_path_that_starts_at_the_open_file_is_refused(home, installation):
         installation.libraries.add(f"/{home}/maps")
 
 
-def test_a_folder_that_the_list_would_refuse_is_not_proposed_for_it(home, installation):
+def test_a_folder_that_the_list_would_refuse_is_not_proposed_for_it(home, installation, monkeypatch):
+    monkeypatch.setenv(VARIABLE, "[]")
     assert "Library Folders" not in refusal(home, pressed(home, installation, ".ssh/keys/a"))
 
 
@@ -222,6 +225,14 @@ def test_the_advice_of_a_node_that_ignores_the_list_is_shown_as_it_is():
     advice = 'To allow them for every scene, add this line at the top of /a/mesh.toml: libraries = ["/maps"]'
 
     assert for_blender(advice) == advice
+
+
+def test_the_advice_of_an_older_node_that_reads_the_list_names_it():
+    advice = (
+        'To allow such library folders for every scene, add this line at the top of /a: libraries = ["/maps"]'
+    )
+
+    assert 'add "/maps" under “Library Folders”' in for_blender(advice)
 
 
 @pytest.mark.parametrize("text", ["", "[", json.dumps("/maps"), json.dumps({"/maps": 1}), "[1]"])

@@ -349,10 +349,16 @@ class Asking(Errand):
 
     def __init__(self, farm, name, request):
         super().__init__(farm, name)
+        self.refusal = ()
+        """The parts of the node's message, if it has refused."""
         self._request = request
 
     def do(self):
-        self.answer = self._request()
+        try:
+            self.answer = self._request()
+        except Refused as refused:
+            self.refusal = refused.parts
+            raise
 
 
 class Running(Errand):

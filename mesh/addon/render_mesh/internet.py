@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Invites a machine over the internet, and shows whether the router's port is open."""
 
-import re
 from functools import partial
 from typing import Any
 
@@ -9,6 +8,7 @@ import bpy
 
 from . import joining, session, widgets
 from .errands import Asking
+from .words import for_blender
 
 _ROLES = (
     ("worker", "Worker", "Only renders"),
@@ -24,11 +24,12 @@ _ROUTES = (
     ("address", "Use an Address", "For a port that you have forwarded yourself, or for a VPN"),
 )
 _SCENES = "Every member, even a worker, can read the scenes and frames of all jobs. Invite only people whom you trust."
-_IN_BLENDER = {
-    r"creates the mesh and runs `[^`]+`": "starts a new farm and invites you as an artist",
-    r"run `mesh invite --at PUBLIC_ADDRESS:(\d+)`": r"invite with “Use an Address”: the router's public address, port \1",
-    r"run `mesh invite --at VPN_ADDRESS:(\d+)`": r"invite with “Use an Address”: this machine's VPN address, port \1",
+_PROPOSALS = {
+    "friend-invites": "starts a new farm and invites you as an artist",
+    "invite-at-public": "invite with “Use an Address”: the router's public address, port {port}",
+    "invite-at-vpn": "invite with “Use an Address”: this machine's VPN address, port {port}",
 }
+"""The node's advice in the words of this panel."""
 
 
 def _port() -> dict[str, Any]:
@@ -45,13 +46,19 @@ def draw_button(context: Any, layout: Any) -> None:
     if not errand.is_over:
         widgets.write(context, layout.box(), "Creating the invite…", "SORTTIME")
     elif errand.trouble and not session.session.invite:
-        _draw_refusal(context, layout.box(), errand.trouble)
+        _draw_refusal(context, layout.box(), errand)
 
 
-def _draw_refusal(context: Any, layout: Any, message: str) -> None:
-    for command, buttons in _IN_BLENDER.items():
-        message = re.sub(command, buttons, message)
-    cause, *alternatives = re.split(r" \(\d\) ", message)
+def _draw_refusal(context: Any, layout: Any, errand: Any) -> None:
+    paragraphs = ["" if errand.refusal else errand.trouble]
+    for part in errand.refusal:
+        if part["proposal"] == "alternative":
+            paragraphs.append("")
+        elif part["proposal"] in _PROPOSALS:
+            paragraphs[-1] += _PROPOSALS[part["proposal"]].format_map(part["facts"])
+        else:
+            paragraphs[-1] += for_blender(part["text"])
+    cause, *alternatives = map(str.strip, paragraphs)
     widgets.message(context, layout, cause, "ERROR")
     for alternative in alternatives:
         widgets.write(context, layout, alternative, "DOT")

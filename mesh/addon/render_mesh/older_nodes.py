@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Makes problems from the messages that nodes of 0.5.0 and earlier report. It does not use Blender."""
+"""Makes problems and proposals from the messages that nodes of 0.5.0 and earlier report. It does not use Blender."""
 
 import re
 from typing import Any
@@ -8,6 +8,34 @@ Json = dict[str, Any]
 
 _COMMAND = re.compile(r"`(mesh [\w ,.-]+)`| with: (mesh [\w ,.-]+?)(?=$|;|, or | \(on )")
 """Messages hold names that strangers chose, so this matches nothing that a shell would expand."""
+_LIBRARIES_LINE = re.compile(
+    r'To allow such library folders for every scene, add this line at the top of .*?: libraries = \[(".*?")\]'
+)
+"""Releases that ignore the add-on's list word it differently, so their advice is shown as it is."""
+_INVITES = {
+    r"creates the mesh and runs `[^`]+`": "friend-invites",
+    r"run `mesh invite --at PUBLIC_ADDRESS:(?P<port>\d+)`": "invite-at-public",
+    r"run `mesh invite --at VPN_ADDRESS:(?P<port>\d+)`": "invite-at-vpn",
+    r"(?<= )\(\d\)(?= )": "alternative",
+}
+"""The proposals of the error `CannotOpenPort`."""
+
+
+def with_library_advice(message: str) -> str:
+    advice = r"To allow them for every scene, add \1 under “Library Folders” in this add-on's preferences."
+    return _LIBRARIES_LINE.sub(advice, message)
+
+
+def refusal_parts(refusal: Json) -> list[Json]:
+    """Return the `parts` of a refusal that has none."""
+    message, parts, end = refusal["error"], [], 0
+    patterns = _INVITES if refusal["kind"] == "CannotOpenPort" else {}
+    proposals = [(found, name) for form, name in patterns.items() for found in re.finditer(form, message)]
+    for found, name in sorted(proposals, key=lambda proposal: proposal[0].start()):
+        parts.append({"text": message[end : found.start()], "proposal": "", "facts": {}})
+        parts.append({"text": found[0], "proposal": name, "facts": found.groupdict()})
+        end = found.end()
+    return [*parts, {"text": message[end:], "proposal": "", "facts": {}}]
 
 
 def farm_problems(status: Json) -> list[Json]:

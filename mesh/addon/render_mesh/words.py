@@ -6,14 +6,10 @@ import re
 import textwrap
 import time
 
-from . import problems, system
+from . import older_nodes, problems, system
 from .option_names import CHECKBOXES, with_panel_names
 
 LIBRARIES = "Library Folders"
-_LIBRARIES_LINE = re.compile(
-    r'To allow such library folders for every scene, add this line at the top of .*?: libraries = \[(".*?")\]'
-)
-"""Releases that ignore the add-on's list word it differently, so their advice is shown as it is."""
 ENDED = ("done", "failed", "cancelled")
 UNDER_WAY = ("pending", "held")
 """The states of a delivery in which a node still has frames to write."""
@@ -33,10 +29,7 @@ _ICONS = {
 
 def for_blender(text):
     """Replace the options, commands and settings in an error, a note or advice by the panel's checkboxes and buttons."""
-    text = _LIBRARIES_LINE.sub(
-        rf"To allow them for every scene, add \1 under “{LIBRARIES}” in this add-on's preferences.", text
-    )
-    return with_panel_names(text)
+    return with_panel_names(older_nodes.with_library_advice(text))
 
 
 def options_in(text):

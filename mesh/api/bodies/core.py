@@ -8,6 +8,7 @@ from enum import StrEnum
 from mesh.api.bodies.missing import Source
 from mesh.api.convert import Json
 from mesh.api.terms import JobTerms
+from mesh.errors import MarkedText, MeshError, MessagePart
 from mesh.identity.roles import Role
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
@@ -414,8 +415,23 @@ class Refusal:
     """The exit code of a command that fails with this error."""
     needs_person: bool = field(default=False, kw_only=True)
     """True if waiting cannot help, although it does for other errors of this kind. It is left out otherwise."""
+    parts: tuple[MessagePart, ...] = field(default=(), kw_only=True)
+    """`error` in pieces, for a view that words its advice differently. It is left out if no advice is marked."""
 
-    OMITTED_IF_EMPTY = ("needs_person",)
+    OMITTED_IF_EMPTY = ("needs_person", "parts")
+
+    @staticmethod
+    def of(error: MeshError, text: MarkedText | None = None) -> Refusal:
+        """`text` replaces the error's own message."""
+        text = text or error.marked_text
+        parts = text.parts if any(part.proposal for part in text.parts) else ()
+        return Refusal(
+            str(text), error.kind, int(error.exit_code), needs_person=error.needs_person, parts=parts
+        )
+
+    @property
+    def marked_text(self) -> MarkedText:
+        return MarkedText(self.parts or (MessagePart(self.error),))
 
 
 @dataclass(frozen=True, slots=True)

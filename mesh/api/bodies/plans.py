@@ -27,6 +27,10 @@ class PlanNote:
     text: str
     job: str = ""
     """The name of the job, unless the note is about the whole request."""
+    repeats_machines: bool = False
+    """It is the `machines.text` that the job's status had, which a view of that status can leave out."""
+
+    OMITTED_IF_EMPTY = ("repeats_machines",)
 
 
 class StepKind(StrEnum):

@@ -163,7 +163,7 @@ class BaseClient:
             raise errors.NodeFailed(logs=self._paths.logs)
         answer = self._read(ErrorAnswer, response)
         refusals = [
-            errors.from_node(part.error, part.kind, part.exit_code, needs_person=part.needs_person)
+            errors.from_node(part.marked_text, part.kind, part.exit_code, needs_person=part.needs_person)
             for part in answer.each or (answer,)
         ]
         raise refusals[0] if len(refusals) == 1 else SeveralErrors(refusals)

@@ -107,7 +107,9 @@ class EventFilter:
         found = []
         for one in self.fresh(events, job):
             if one.kind == "unit-failed":
-                failure = one.node, one.text.partition(": ")[2]
+                from mesh.api.older_nodes import failure_reason  # most commands never need it
+
+                failure = one.node, failure_reason(one)
                 self._is_repeating = self._failures.setdefault(failure, one.text) != one.text
             if not (self._is_repeating and one.kind in ("unit-failed", "frame-failed")):
                 found.append(one)

@@ -37,9 +37,7 @@ def render_test_frames(
             tell(f"Rendering with Blender {found.version} on {device}.")
             yield _render(found.program, found.version, settings, device, name)
         for kind, name, message in blocked_devices(found, looked, settings):
-            yield DeviceResult(
-                "blender", found.version, kind, name, ok=False, error=message.partition(". ")[0] + "."
-            )
+            yield DeviceResult("blender", found.version, kind, name, ok=False, error=message)
 
 
 def render_on_cpu(settings: Mapping[str, object], seconds: float) -> DeviceResult | None:

@@ -45,8 +45,11 @@ class ObsoleteMovie(MeshError):
 
 
 class MissingSounds(MeshError):
-    """The movie's sound cannot be mixed, because these files are missing: {files}. Restore them, or use --allow-missing to
-    mix without them."""
+    """The movie's sound cannot be mixed, because these files are missing: {files}. {@restore-files:Restore {them}}, or
+    {@allow-missing:use --allow-missing} to mix without them."""
+
+    def __init__(self, files: str) -> None:
+        super().__init__(files=files, them="them")
 
 
 def scene_movie(

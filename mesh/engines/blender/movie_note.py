@@ -10,7 +10,6 @@ from typing import Any
 from mesh.scenes.pack import listed
 from mesh.system import commands
 
-IS_MOVIE = "the file's output is a movie"
 _ODD = re.compile(r"[^\w.+-]+")
 
 
@@ -43,7 +42,7 @@ def movie_note(job: str, numbers: Sequence[int], facts: Any) -> str:
         else ""
     )
     return (
-        f"{IS_MOVIE}, but the frames are rendered as images.{silent}{views} If they have "
+        f"the file's output is a movie, but the frames are rendered as images.{silent}{views} If they have "
         "their default names, you can encode them in their folder with: "
         f"{reading} {even} {name}"
     )

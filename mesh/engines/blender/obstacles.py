@@ -8,13 +8,14 @@ from typing import Any
 from mesh.engines.blender.builds import DENOISES, DRAWS, FLOWS
 from mesh.engines.blender.settings import Device, Options
 from mesh.engines.blender.versions import too_old
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.scenes.pack import listed
 
 _ALLOW, _WITHOUT = "--allow-scripts", "--no-scripts"
 _SCRIPT_ADVICE = {
-    _ALLOW: f"Allow it for this job with {_ALLOW}. Or render without it, with {_WITHOUT}.",
-    _WITHOUT: f"No driver or handler needs it, so try {_WITHOUT}, which is Blender's default. Or allow it for this job with {_ALLOW}.",
+    _ALLOW: "{@allow-scripts:Allow it for this job with --allow-scripts.} Or render without it, with {@no-scripts:--no-scripts}.",
+    _WITHOUT: "No driver or handler needs it, so try {@no-scripts:--no-scripts}, which is Blender's default. "
+    "{@allow-scripts:Or allow it for this job with --allow-scripts.}",
 }
 """By the option that is proposed first."""
 _DEVICE_FEATURES = {
@@ -35,8 +36,8 @@ def obstacles(facts: Any, options: Options, file: str) -> Iterator[NotAsItIs]:
     yield from (NotAsItIs(file=file, reason=reason) for reason in _without_remedy(facts, options))
     if flags := _script_options(facts, options):
         reason = f"It contains Python code, which runs only with your permission: {listed(facts['scripts'])}."
-        advice = _SCRIPT_ADVICE[flags[0]]
-        yield NotAsItIs(file=file, reason=f"{reason} {advice}", remedies=[(flag,) for flag in flags])
+        reason = marked("{reason} " + _SCRIPT_ADVICE[flags[0]], reason=reason)
+        yield NotAsItIs(file=file, reason=reason, remedies=[(flag,) for flag in flags])
     if facts.get("osl") and (device := _other_card(options)):
         reason = f"It uses OSL, which Cycles ignores on {device} cards. Use --device cpu or --device optix."
         yield NotAsItIs(file=file, reason=reason, remedies=[("--device", "cpu"), ("--device", "optix")])
@@ -60,14 +61,17 @@ def _without_remedy(facts: Any, options: Options) -> Iterator[str]:
         yield sentence
     foreign, (own, *others) = facts["foreign"], facts["renderers"]
     if own in foreign and not options.renderer:
-        yield (
-            f"It uses the renderer {foreign[own]}, an add-on that is not available on the farm. "
-            "Choose another with --renderer, or add the add-on with --addon."
+        yield marked(
+            "It uses the renderer {renderer}, an add-on that is not available on the farm. "
+            "Choose another with --renderer, or {@add-addon:add the add-on with --addon}.",
+            renderer=foreign[own],
         )
     for other in filter(foreign.get, others):
-        yield (
-            f"It includes the scene {other!r}, which uses the renderer {foreign[other]}, an add-on that "
-            "is not available on the farm. Choose another renderer for that scene in Blender, or add the add-on with --addon."
+        yield marked(
+            "It includes the scene {scene!r}, which uses the renderer {renderer}, an add-on that is not available on the farm. "
+            "Choose another renderer for that scene in Blender, or {@add-addon:add the add-on with --addon}.",
+            scene=other,
+            renderer=foreign[other],
         )
     if options.samples and (renderer := facts["renderers"][own]) in options.addon_renderers:
         yield f"--samples has no effect on the renderer {renderer}. Set its samples in Blender instead."

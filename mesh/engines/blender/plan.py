@@ -28,7 +28,7 @@ from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
 from mesh.engines.blender.inspection import Inspection, inspecting
 from mesh.engines.blender.log_warnings import color_names, color_note, unresolved_note
 from mesh.engines.blender.movie import scene_movie
-from mesh.engines.blender.movie_note import IS_MOVIE, movie_note
+from mesh.engines.blender.movie_note import movie_note
 from mesh.engines.blender.obstacles import (
     NotAsItIs,
     device_features,
@@ -142,8 +142,11 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         facts["timing"]["saved_frames"].append(COMPARED_FRAME)
     sent = uploads(facts, scene, project, frames, wish, options)
     options, notes = sent.options, [*sent.notes, *colors.notes, *addons.notes, *_notes(facts, options)]
+    manual_note = ""
+    if facts["movie"] and not wish.live:
+        manual_note = movie_note(name or scene.stem, (first, last, min(frames), max(frames)), facts)
     if not wish.live:
-        notes += _output_notes(facts, name or scene.stem, (first, last, min(frames), max(frames)))
+        notes += _output_notes(facts, manual_note)
     if wish.progressive and not wish.frames and first != last:
         notes.append(
             f"the still shows frame {frames[0]}, the current one in the file. Choose another with --frames"
@@ -199,7 +202,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         still_notes=tuple(carried_notes) if len(frames) == 1 else (),
         movie=MovieExport(
             partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
-            next((note for note in notes if note.startswith(IS_MOVIE)), ""),
+            manual_note,
             partial(movie_note, numbers=(min(frames), max(frames)), facts=facts),
         ),
     )
@@ -387,11 +390,11 @@ def _notes(facts: Any, options: Options) -> Iterator[str]:
         yield f"files that File Output nodes write to {said} are saved {where}"
 
 
-def _output_notes(facts: Any, job: str, frames: Sequence[int]) -> Iterator[str]:
+def _output_notes(facts: Any, manual_note: str) -> Iterator[str]:
     if facts["unsaved"]:
         yield "the file has its main output turned off, but the farm writes that image for every frame too"
-    if facts["movie"]:
-        yield movie_note(job, frames, facts)
+    if manual_note:
+        yield manual_note
     elif facts["unknown_format"]:
         yield "Blender does not support the file's output format, so the frames are PNG. Choose another with --file-format"
 

@@ -19,7 +19,7 @@ from mesh.model.look import MOST_STOPS
 
 
 class AddonsNeedScripts(MeshError):
-    """An add-on is Python code, which runs only with your permission. Allow it for this job with --allow-scripts."""
+    """An add-on is Python code, which runs only with your permission. {@allow-scripts:Allow it for this job with --allow-scripts.}"""
 
     exit_code = ExitCode.USAGE
 

@@ -18,6 +18,7 @@ from mesh.engines.blender.inside.disk import fold, image_number
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Needed, Wish
 from mesh.engines.file_map import FileMap, TreeNames, take_inventory
+from mesh.errors import marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.scenes.pack import counted, listed
 from mesh.scenes.project import is_inside
@@ -121,9 +122,13 @@ def _as_written(scan: Any, file: str) -> str:
 
 def _missing_problem(missing: list[str]) -> str:
     verb, them = ("is", "it") if len(missing) == 1 else ("are", "them")
-    return (
-        f"{counted(missing, 'file').capitalize()} {verb} missing: {listed(missing)}. "
-        f"Restore {them}, or use --allow-missing to render without {them}."
+    return marked(
+        "{count} {verb} missing: {names}. "
+        "{@restore-files:Restore {them}}, or {@allow-missing:use --allow-missing} to render without {them}.",
+        count=counted(missing, "file").capitalize(),
+        verb=verb,
+        names=listed(missing),
+        them=them,
     )
 
 

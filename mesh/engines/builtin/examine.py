@@ -26,7 +26,7 @@ _POSED = 8
 
 
 class UnreadableImages(MeshError):
-    """{file} uses {count} that cannot be read: {names}. Save damaged images again as PNG and put missing ones where the scene expects them, or use --allow-missing to render without them."""
+    """{file} uses {count} that cannot be read: {names}. Save damaged images again as PNG and put missing ones where the scene expects them, or {@allow-missing:use --allow-missing} to render without them."""
 
 
 def examine(wish: Wish[Options], plan: Plan[Options], files: Mapping[str, Path]) -> Plan[Options]:

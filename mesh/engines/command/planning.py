@@ -67,7 +67,7 @@ class NameNotAscii(MeshError):
 
 
 class ClipsMissing(MeshError):
-    """{scene} uses {count} that cannot be found: {names}. Restore or relink them, or use --allow-missing to render without them."""
+    """{scene} uses {count} that cannot be found: {names}. Restore or relink them, or {@allow-missing:use --allow-missing} to render without them."""
 
 
 class ClipsCutOff(MeshError):

@@ -42,7 +42,12 @@ class HiddenFiles(FilesOutside):
 
 
 def check_outside(
-    files: Sequence[SceneFile], project: Path | None, libraries: Collection[str], chosen: Collection[str] = ()
+    files: Sequence[SceneFile],
+    project: Path | None,
+    libraries: Collection[str],
+    chosen: Collection[str] = (),
+    *,
+    from_addon: bool = False,
 ) -> None:
     """`files` are those that nobody named but the scene, which is the first. Raises FilesOutside for those that are to be asked
     about, or BadLibrary. `libraries` and `chosen` are as in `inside_test`."""
@@ -74,7 +79,9 @@ def check_outside(
     mistakes = Mistakes()
     if outside:
         kind = NoProject if project == scene else FilesOutside
-        mistakes.add(error(kind, outside, "file", _for_always(outside.values(), scene)))
+        mistakes.add(
+            error(kind, outside, "file", _for_always(outside.values(), scene, from_addon=from_addon))
+        )
     if hidden:
         mistakes.add(error(HiddenFiles, hidden, "hidden file", "."))
     mistakes.tell()
@@ -154,17 +161,16 @@ def _told(file: SceneFile, real: Path) -> str:
     return str(real) if real == said else f"{file.tree_path} (a link to {real})"
 
 
-def _for_always(files: Collection[Path], scene: Path) -> str:
+def _for_always(files: Collection[Path], scene: Path, *, from_addon: bool) -> str:
     """The end of the sentence, with the line that lets them go along unasked, unless that would let anything go."""
     folders = _folders(files, scene)
     if any(map(holds_anything, folders)) or any(map(node_file_test(scene), files)):
         return "."
-    line = "libraries = [" + ", ".join(f'"{folder}"' for folder in folders) + "]"
-    # The add-on recognises the second wording, and proposes its own list instead.
-    what = "them" if any(library_problem(str(folder)) for folder in folders) else "such library folders"
-    return (
-        f". To allow {what} for every scene, add this line at the top of {Paths.locate().config_file}: {line}"
-    )
+    names = ", ".join(f'"{folder}"' for folder in folders)
+    if from_addon and not any(library_problem(str(folder)) for folder in folders):
+        return f". To allow them for every scene, add {names} under “Library Folders” in this add-on's preferences."
+    file = Paths.locate().config_file
+    return f". To allow them for every scene, add this line at the top of {file}: libraries = [{names}]"
 
 
 def _folders(files: Iterable[Path], scene: Path) -> list[Path]:

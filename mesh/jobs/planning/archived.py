@@ -12,7 +12,7 @@ from mesh.engines.contract import Engine, Needed, Plan, Wish
 from mesh.engines.earlier_faults import HasEarlierFaults
 from mesh.engines.options import how_of, is_for_people, unpack
 from mesh.engines.registry import engine
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.jobs.files.restrictions import allows_scripts, runs_template
 from mesh.jobs.inputs.archives.reading import UnusableArchive, open_archive
 from mesh.jobs.planning.plan import InspectedScene
@@ -29,7 +29,7 @@ from mesh.system import commands
 
 
 class ArchiveNeedsPermission(MeshError):
-    """The job in {file} runs {what}, which an archive cannot allow by itself. If you trust the archive, add {option}."""
+    """The job in {file} runs {what}, which an archive cannot allow by itself. {advice}"""
 
     exit_code = ExitCode.USAGE
 
@@ -88,12 +88,12 @@ def prepare_archived(scene: InspectedScene, folder: Path) -> Prepared:
 
 def _check_options(file: Path, renderer: Engine[Any], archived: Any, typed: Any, spec: JobSpec) -> None:
     if allows_scripts(archived) and not allows_scripts(typed):
-        raise ArchiveNeedsPermission(file=file, what="the scene's scripts", option="--allow-scripts")
+        advice = marked("{@allow-scripts:If you trust the archive, add --allow-scripts.}")
+        raise ArchiveNeedsPermission(file=file, what="the scene's scripts", advice=advice)
     if runs_template(renderer.name) and typed.template != archived.template:
         what = harmless(f"a command template ({commands.join(_as_words(archived))})")
-        raise ArchiveNeedsPermission(
-            file=file, what=what, option=harmless(f"--template {commands.quote(archived.template)}")
-        )
+        option = harmless(f"--template {commands.quote(archived.template)}")
+        raise ArchiveNeedsPermission(file=file, what=what, advice=f"If you trust the archive, add {option}.")
     changes = any(
         getattr(typed, one.name) not in (one.default, getattr(archived, one.name)) for one in _options(typed)
     )

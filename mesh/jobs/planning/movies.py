@@ -13,7 +13,7 @@ from mesh.engines.movie_options import ENGINE
 from mesh.engines.playback import Playback
 from mesh.engines.registry import engine
 from mesh.engines.scene_movie import MovieExport
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.jobs.files.outside import inside_test
 from mesh.jobs.kinds.movie.looks import check_colorspace
 from mesh.jobs.kinds.movie.sources import FrameSource
@@ -76,11 +76,13 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
     if spec.movie is not None:
         job = _named_movie(job, spec.movie, caller)
     elif spec.preset or spec.burn_in or (not spec.has_package and (spec.fps or spec.sound)):
-        raise BadSpec(reason="--preset, --fps, --sound and --burn-in need --movie FILE.")
+        raise BadSpec(
+            reason=marked("{@options-need-movie:--preset, --fps, --sound and --burn-in need --movie FILE.}")
+        )
     elif not spec.has_package and (spec.stems or spec.channel_order or spec.sound_start is not None):
         raise BadSpec(reason="--stem, --channel-order and --sound-start need --movie, --dcp or --imf.")
     elif not spec.has_package and subtitles_of(spec):
-        raise BadSpec(reason="Subtitles and captions need --movie, --dcp or --imf.")
+        raise BadSpec(reason=marked("Subtitles and captions need {@movie:--movie, --dcp or --imf}."))
     elif prepared is not None and not spec.unlisted:
         try:
             job = _scene_movie(job, prepared, caller, scratch_folder)

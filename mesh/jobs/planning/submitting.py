@@ -216,7 +216,7 @@ class PlanSubmission:
         return made
 
     def _submit(self, job: PlannedJob, after: Sequence[str]) -> JobId:
-        scene, warnings = job.scene, list[str]()
+        scene, notes = job.scene, list[PlanNote]()
         own = scene.prepared or scene.wish
         assert own is not None, "a planned job is valid"
         terms = replace(
@@ -249,12 +249,14 @@ class PlanSubmission:
                 self.client,
                 prepared,
                 submits=self._note_sending,
-                warn=warnings.append,
+                warn=lambda text: notes.append(PlanNote(NoteKind.BUILD, text, job.name)),
+                warn_of_machines=lambda text: notes.append(
+                    PlanNote(NoteKind.BUILD, text, job.name, repeats_machines=True)
+                ),
                 progress=progress,
                 submitted_by=self.submitted_by,
             )
-        notes = tuple(PlanNote(NoteKind.BUILD, text, job.name) for text in warnings)
-        self.jobs.append(SubmittedJob(job, receipt, notes=notes))
+        self.jobs.append(SubmittedJob(job, receipt, notes=tuple(notes)))
         self._attach_parts()
         return receipt.job
 

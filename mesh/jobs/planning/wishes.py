@@ -13,7 +13,7 @@ from mesh.engines.options import unpack
 from mesh.engines.scene_access import SceneAccess
 from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import ExitCode, MeshError
-from mesh.jobs.files.libraries import check_library_names
+from mesh.jobs.files.libraries import VARIABLE, check_library_names
 from mesh.jobs.planning.plan import InspectedScene
 from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.progressive import with_default_total
@@ -22,6 +22,7 @@ from mesh.jobs.spec.options import ARCHIVE, chosen_scenes, engine_options, guess
 from mesh.jobs.spec.parts import existing_of, look_of, terms_of
 from mesh.jobs.submission import JobWish, engine_of
 from mesh.model.frames import parse_frames
+from mesh.model.requests import RequestKind
 
 if TYPE_CHECKING:
     from mesh.jobs.inputs.checkouts.working_copies import Checkout
@@ -118,7 +119,14 @@ def job_wish(
         may_lack_files=spec.update,
         percent=spec.percent,
         chosen_libraries=spec.libraries,
+        is_from_addon=_is_from_addon(spec, caller),
     )
+
+
+def _is_from_addon(spec: JobSpec, caller: Caller | None) -> bool:
+    """The add-on stores a press, or runs a command with its list of library folders, which may be empty."""
+    is_press = caller is not None and caller.stored is not None and caller.stored.kind is RequestKind.PRESS
+    return is_press or bool(spec.libraries) or VARIABLE in os.environ
 
 
 def single_wish(spec: JobSpec, config: NodeConfig) -> JobWish:

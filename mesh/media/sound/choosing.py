@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 
+from mesh.errors import marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.errors import UnclearChannels
 from mesh.media.sound.mixes import Assignment, Basis, Mix, find_mixes, split_versions
@@ -30,8 +31,8 @@ from mesh.model.words import listed, plural
 
 _FOLDED = {LRS: ((LS, 1.0),), RRS: ((RS, 1.0),), CS: ((LS, 0.5**0.5), (RS, 0.5**0.5))}
 """Where 5.1 plays the speakers that it lacks, and with which gain."""
-_NAME_THEM = (
-    "Name them with --channel-order, such as L,R,C,LFE,Ls,Rs or film, and write - for one to leave out"
+_NAME_THEM = marked(
+    "Name them with {@channel-order:--channel-order}, such as L,R,C,LFE,Ls,Rs or film, and write - for one to leave out"
 )
 
 
@@ -88,7 +89,11 @@ class _Chooser:
     def _given(self) -> list[Mix]:
         order = parse_order(self._request.order)
         if len(order) > len(self._all):
-            reason = f"it has {plural(len(self._all), 'channel')}, but --channel-order names {len(order)}"
+            reason = marked(
+                "it has {channels}, but {@channel-order:--channel-order} names {count}",
+                channels=plural(len(self._all), "channel"),
+                count=len(order),
+            )
             raise self._unknown(reason, "Name each channel once")
         named = zip(self._all, order, strict=False)
         return split_versions(
@@ -109,7 +114,9 @@ class _Chooser:
         layout = smallest_layout(speakers)
         missing = [one for one in layout.speakers if one not in speakers] if layout else []
         if missing and len(mix) > len(mix[0].track.channels):
-            remedy = "Add what is missing, or confirm the channels with --channel-order"
+            remedy = marked(
+                "Add what is missing, or confirm the channels with {@channel-order:--channel-order}"
+            )
             raise self._unknown(f"no {self._unit} has the channel {listed(missing)}", remedy)
 
     def _listing(self) -> str:
@@ -127,7 +134,9 @@ class _Chooser:
         is_unused = sixth.source.is_silent and not fifth.source.is_silent  # many mixes have no bass effects
         if (sixth.source.is_bass or is_unused) and not (fourth.source.is_bass or fourth.source.is_silent):
             reason = f"channel {self._number(sixth)} seems to be the subwoofer's, and {self._number(fourth)} does not"
-            remedy = "Add --channel-order film if the order is L C R Ls Rs LFE, or else --channel-order smpte"
+            remedy = marked(
+                "Add {@film-order:--channel-order film} if the order is L C R Ls Rs LFE, or else {@smpte-order:--channel-order smpte}"
+            )
             if fourth.basis is Basis.ASSUMED:
                 raise self._unknown(reason, remedy)
             yield f"in {self._name}, {reason}. {remedy}"
@@ -138,7 +147,9 @@ class _Chooser:
         is_version = mix[0].speaker in (LT, RT) or all(one.speaker in (LT, RT) for one in audible)
         if self._has_stems and not is_version:
             reason = f"the files are not the channels of one mix{self._listing()}"
-            raise self._unknown(reason, f"{_NAME_THEM}. Channels of the same name are added together")
+            raise self._unknown(
+                reason, marked("{remedy}. Channels of the same name are added together", remedy=_NAME_THEM)
+            )
         if audible and all(one.source.is_silent for one in mix):
             raise self._unknown(f"the chosen mix is silent, but channel {self._number(audible[0])} is not")
         if len(mix) > 2 or self._request.channels == 2:
@@ -163,8 +174,10 @@ class _Chooser:
         if extra and self._request.channels is None:
             raise self._unknown(
                 f"it has {listed(extra)}, but a package holds at most 5.1",
-                "Add --channels 5.1 to mix them into the surround channels. If the file is really 5.1 followed by a "
-                "stereo mix, add --channel-order smpte",
+                marked(
+                    "{@mix-down:Add --channels 5.1 to mix them into the surround channels}. If the file is really 5.1 "
+                    "followed by a stereo mix, add {@smpte-order:--channel-order smpte}"
+                ),
             )
         for one in mix:
             assert one.speaker is not None

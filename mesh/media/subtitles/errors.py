@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from importlib.util import find_spec
 
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.model.words import harmless
 
 
@@ -20,6 +20,13 @@ class BadSubtitles(MeshError):
 class UnreadableText(Exception):
     """A parser's reason for refusing a file. It continues a sentence that starts with the file's name."""
 
+    def __init__(self, reason: str, remedy: str = "") -> None:
+        self.reason = reason
+        self.marked_text = marked(
+            "{reason}. {remedy}" if remedy else "{reason}", reason=reason, remedy=remedy
+        )
+        super().__init__(str(self.marked_text))
+
 
 @contextmanager
 def naming(name: str) -> Iterator[None]:
@@ -27,7 +34,8 @@ def naming(name: str) -> Iterator[None]:
     try:
         yield
     except UnreadableText as error:
-        raise BadSubtitles(reason=harmless(f"{name} {error}")) from error
+        reason = marked("{name} {reason}", name=name, reason=error.marked_text)
+        raise BadSubtitles(reason=reason.cleaned(harmless)) from error
     except OSError as error:
         problem = (error.strerror or "unknown error").lower()
         raise BadSubtitles(reason=harmless(f"{name} cannot be read ({problem}). Check its name")) from error

@@ -14,6 +14,7 @@ from pathlib import Path
 from fontTools import subset
 from fontTools.ttLib import TTFont
 
+from mesh.errors import marked
 from mesh.media.subtitles.cues import SubtitleTrack, text_of
 from mesh.media.subtitles.errors import BadSubtitles, UnreadableText, naming
 
@@ -29,7 +30,7 @@ _SYSTEM_FONTS = (
     "arial.ttf",
     "Arial.ttf",
 )
-_REMEDY = "Name a TrueType or OpenType font with --subtitle-font"
+_REMEDY = marked("{@subtitle-font:Name a TrueType or OpenType font with --subtitle-font}")
 
 
 def with_fonts(
@@ -74,7 +75,7 @@ def find_default_fonts() -> Iterator[Path]:
 def _read(path: Path) -> bytes:
     with naming(str(path)):
         if path.stat().st_size > MAX_FILE_BYTES or not path.is_file():
-            raise UnreadableText(f"is not a font of at most {MAX_FILE_BYTES >> 20} MiB. {_REMEDY}")
+            raise UnreadableText(f"is not a font of at most {MAX_FILE_BYTES >> 20} MiB", _REMEDY)
         data = path.read_bytes()
         with _parsed(data) as font:
             is_restricted = "OS/2" in font and font["OS/2"].fsType & 15 == _RESTRICTED_LICENCE
@@ -93,11 +94,18 @@ def _font_for(
                 return path, _embeddable(read(path), text)
         lacking.append((missing, path.name))
     if not lacking:
-        raise BadSubtitles(reason=f"a DCP needs a font, and this machine has none. {_REMEDY}")
+        raise BadSubtitles(
+            reason=marked("a DCP needs a font, and this machine has none. {remedy}", remedy=_REMEDY)
+        )
     missing, name = min(lacking, key=lambda pair: len(pair[0]))
     raise BadSubtitles(
-        reason=f"{track.name} uses {describe_characters(missing)}, which the font {name} lacks. "
-        "Name a font that has them with --subtitle-font"
+        reason=marked(
+            "{track} uses {characters}, which the font {font} lacks. "
+            "{@subtitle-font:Name a font that has them with --subtitle-font}",
+            track=track.name,
+            characters=describe_characters(missing),
+            font=name,
+        )
     )
 
 
@@ -122,4 +130,4 @@ def _parsed(data: bytes) -> Iterator[TTFont]:
     try:
         yield TTFont(io.BytesIO(data), fontNumber=0, recalcTimestamp=False)
     except Exception as error:  # fontTools raises all kinds of exceptions for a damaged table
-        raise UnreadableText(f"is not a usable font ({str(error)[:80]}). {_REMEDY}") from error
+        raise UnreadableText(f"is not a usable font ({str(error)[:80]})", _REMEDY) from error

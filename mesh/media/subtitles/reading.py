@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from mesh.errors import Mistakes
+from mesh.errors import Mistakes, marked
 from mesh.media.subtitles.cues import MILLISECONDS, Cue, SubtitleTrack, clock_time, screens, text_of
 from mesh.media.subtitles.errors import BadSubtitles, UnreadableText, naming, require
 from mesh.media.subtitles.languages import UNDETERMINED, code_page, language_in_name, language_tag
@@ -115,7 +115,8 @@ def _read(path: Path, track: SubtitleTrack, encoding: str | None, use: SubtitleU
         cues = parse_srt(text)
     if language is None and use is not SubtitleUse.MOVIE:
         flag = _language_flag(track.is_captions)
-        raise UnreadableText(f"does not state its language. Specify it, as in {flag} en")
+        remedy = marked("{@subtitle-language:Specify it, as in {flag} en}", flag=flag)
+        raise UnreadableText("does not state its language", remedy)
     return replace(track, language=language or UNDETERMINED, cues=_checked(cues), notes=tuple(notes))
 
 
@@ -137,7 +138,8 @@ def _decoded(data: bytes, encoding: str | None, language: str) -> tuple[str, lis
         ) from None
     except ValueError:
         raise UnreadableText(
-            f"is not valid {chosen}. Save it as UTF-8, or name its encoding with --subtitle-encoding"
+            f"is not valid {chosen}",
+            marked("Save it as UTF-8{@subtitle-encoding:, or name its encoding with --subtitle-encoding}"),
         ) from None
     if "\0" in text:
         raise UnreadableText("is not a text file. Name an SRT, WebVTT or TTML file")

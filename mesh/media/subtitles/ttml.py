@@ -47,7 +47,7 @@ def parse_ttml(text: str, *, keeps_layout: bool) -> ParsedTtml:
         cues, notes = list(_cues(document)), list[str]()
         is_imsc = keeps_layout and _is_imsc(_document(text), notes)
     if serious := [one for one in complaints if not one.startswith(_HARMLESS)]:
-        raise UnreadableText(f"is not valid TTML ({serious[0][:100]}). Correct it, or export it again")
+        raise UnreadableText(f"is not valid TTML ({serious[0][:100]})", "Correct it, or export it again")
     if complaints:
         notes.append(f"has a style that is ignored ({complaints[0][:100]})")
     if not is_imsc and any(isinstance(one, model.Ruby) for one in _elements(document)):
@@ -114,14 +114,14 @@ class _Builder(ElementTree.TreeBuilder):
     _depth = 0
 
     def doctype(self, *_declaration: str | None) -> None:
-        raise UnreadableText("has a DOCTYPE, which TTML does not use. Remove that declaration")
+        raise UnreadableText("has a DOCTYPE, which TTML does not use", "Remove that declaration")
 
     def start(self, tag: str, attributes: dict[str, str], /) -> ElementTree.Element:
         self._depth += 1
         if self._depth > _MAX_DEPTH:
-            raise UnreadableText(f"has more than {_MAX_DEPTH} levels of elements. Export it again")
+            raise UnreadableText(f"has more than {_MAX_DEPTH} levels of elements", "Export it again")
         if tag.endswith("}image") or any(name.endswith("}backgroundImage") for name in attributes):
-            raise UnreadableText("has subtitles that are images. Export them as text")
+            raise UnreadableText("has subtitles that are images", "Export them as text")
         return super().start(tag, attributes)
 
     def end(self, tag: str, /) -> ElementTree.Element:
@@ -135,7 +135,7 @@ def _root(text: str) -> ElementTree.Element:
     try:
         return ElementTree.fromstring(text.lstrip(), ElementTree.XMLParser(target=_Builder()))
     except (ElementTree.ParseError, ValueError) as error:
-        raise UnreadableText(f"is not valid XML ({error}). Correct it, or export it again") from error
+        raise UnreadableText(f"is not valid XML ({error})", "Correct it, or export it again") from error
 
 
 def _document(text: str) -> Any:
@@ -143,7 +143,7 @@ def _document(text: str) -> Any:
     _close_open_ends(root)
     document = reader.to_model(ElementTree.ElementTree(root))
     if document is None or document.get_body() is None:
-        raise UnreadableText("is not TTML, or has no body. Name an SRT, WebVTT or TTML file")
+        raise UnreadableText("is not TTML, or has no body", "Name an SRT, WebVTT or TTML file")
     return document
 
 
@@ -155,7 +155,7 @@ def _close_open_ends(root: ElementTree.Element) -> None:
                 continue
             if parent.get("timeContainer") == "seq":
                 raise UnreadableText(
-                    "has a sequence with a part that states no end. Give each part a duration"
+                    "has a sequence with a part that states no end", "Give each part a duration"
                 )
             if "begin" in child.attrib:
                 child.set("dur", f"{_ENDLESS}s")
@@ -177,7 +177,7 @@ def _complaints() -> Iterator[list[str]]:
     try:
         yield found
     except (ValueError, TypeError, RuntimeError, ArithmeticError, LookupError, AttributeError) as error:
-        raise UnreadableText(f"is not valid TTML ({str(error)[:100]}). Export it again") from error
+        raise UnreadableText(f"is not valid TTML ({str(error)[:100]})", "Export it again") from error
     finally:
         logger.removeHandler(collector)
 
@@ -232,7 +232,7 @@ def _cues(document: Any) -> Iterator[Cue]:
         texts = (one.get_text() for one in paragraph.dfs_iterator() if isinstance(one, model.Text))
         if not cues and any(map(str.strip, texts)):
             raise UnreadableText(
-                "has a paragraph that is never shown, because it has no region or no duration. Correct it"
+                "has a paragraph that is never shown, because it has no region or no duration", "Correct it"
             )
         yield from cues
 

@@ -31,7 +31,7 @@ from mesh.model.words import listed, size
 from mesh.node.doctor.findings import result_of
 from mesh.node.membership.local_member import saved_standing
 from mesh.node.membership.renewal import certificate_problem
-from mesh.node.rendering.installed import limit_problem, withheld
+from mesh.node.rendering.installed import LIMIT_REMEDY, describe_left_out, limit_problem, withheld
 from mesh.node.storage.disk_space import disk_spaces, nearest_existing
 from mesh.system import commands, diagnostics, sandbox
 from mesh.system import paths as system_paths
@@ -212,9 +212,8 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
         for name, program in engine.unusable_templates(config.engines.get(engine.name, {})).items():
             if program:
                 yield result_of(templates.program_missing(machine, template=name, program=program))
-    if problem := limit_problem(config.engines)[1]:
-        message, _, fix = problem.rpartition(". ")
-        yield warned("engines", f"{message}.", fix)
+    if left_out := limit_problem(config.engines)[0]:
+        yield warned("engines", describe_left_out(left_out), LIMIT_REMEDY)
     names = [one.build if one.build.startswith(one.name) else f"{one.name} {one.build}" for one in builds]
     limits = ""
     if runtime_name():

@@ -64,12 +64,12 @@ class Directory:
         member = self._membership.view(node)
         return member is None or bool(member.meta.slots)
 
-    def hold(self, node: NodeId) -> str:
+    def hold(self, node: NodeId, its: str = "its") -> str:
         """Return why `node` starts no rendering and until when, or an empty string."""
         member = self._membership.view(node)
         if member is None:
             return ""
-        return hold_text(member.meta.hold, member.meta.hold_until_ms, time.time_ns() // 1_000_000)
+        return hold_text(member.meta.hold, member.meta.hold_until_ms, time.time_ns() // 1_000_000, its)
 
     def sites(self) -> list[str]:
         """Return the paths of the sites that have a live node."""

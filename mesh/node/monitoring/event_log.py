@@ -24,7 +24,14 @@ class EventLog:
         self._news = trio.Event()
 
     def say(
-        self, kind: str, text: str, *, node: bytes | None = None, job: bytes | None = None, at_ms: int = 0
+        self,
+        kind: str,
+        text: str,
+        *,
+        node: bytes | None = None,
+        job: bytes | None = None,
+        at_ms: int = 0,
+        reason: str = "",
     ) -> None:
         """Add an event. `kind` is an identifier for programs, such as `node-dead`. `at_ms` is the time at
         the originating node, for events that happened earlier elsewhere."""
@@ -39,6 +46,7 @@ class EventLog:
                 text=text,
                 node=None if node is None else node.hex(),
                 job=None if job is None else job.hex(),
+                reason=harmless(reason),
             )
         )
         self._news.set()

@@ -117,7 +117,7 @@ class EventFormatter:
                 self._event_log.say("frame-failed", text, job=job)
             case sched.UnitFailed(job=job, unit=unit, node=node, reason=reason):
                 text = f"{self._node(node)} could not render {self._what(job, unit)}: {reason}"
-                self._event_log.say("unit-failed", text, node=node, job=job)
+                self._event_log.say("unit-failed", text, node=node, job=job, reason=reason)
             case sched.WorkReassigned(job=job, node=None) if _is_progressive(self._manifest(job)):
                 pass  # this is how a continued still starts, so nothing has gone wrong
             case sched.WorkReassigned(job=job, node=lost, buckets=buckets, frames=frames):

@@ -41,11 +41,11 @@ _LISTEN_EVERYWHERE = (
 
 
 class CannotOpenPort(MeshError):
-    """The port cannot be opened: {reason}. There are three other ways to connect. (1) Let your friend open a port: your
-    friend creates the mesh and runs `mesh invite --internet --role artist`, and you join. (2) If your provider gives you a
-    public address, forward TCP port {port} to {host} in your router's settings, and run `mesh invite --at
-    PUBLIC_ADDRESS:{port}`. (3) Put both machines on a VPN such as Tailscale or WireGuard, and run `mesh invite --at
-    VPN_ADDRESS:{port}`."""
+    """The port cannot be opened: {reason}. There are three other ways to connect. {@alternative:(1)} Let your friend open a
+    port: your friend {@friend-invites:creates the mesh and runs `mesh invite --internet --role artist`}, and you join.
+    {@alternative:(2)} If your provider gives you a public address, forward TCP port {port} to {host} in your router's
+    settings, and {@invite-at-public:run `mesh invite --at PUBLIC_ADDRESS:{port}`}. {@alternative:(3)} Put both machines on a
+    VPN such as Tailscale or WireGuard, and {@invite-at-vpn:run `mesh invite --at VPN_ADDRESS:{port}`}."""
 
     kind = "CannotOpenPort"
 

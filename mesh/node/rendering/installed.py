@@ -31,6 +31,7 @@ _ROOM = 400
 _MAX_OFFERS, _MAX_MORE_OFFERS = 8, 32
 _RANKS, _OTHERS = {"builtin": 0, "movie": 0, "jpeg2000": 0, "blender": 1, "command": 3}, 2
 """The order in which engines get that room."""
+LIMIT_REMEDY = "Remove unused templates or versions."
 
 
 @dataclass(frozen=True, slots=True)
@@ -105,11 +106,15 @@ def limit_problem(settings: Mapping[str, Mapping[str, object]]) -> tuple[list[En
     return left_out, _beyond_limit(left_out) if left_out else ""
 
 
-def _beyond_limit(left_out: list[EngineBuild]) -> str:
+def describe_left_out(left_out: list[EngineBuild]) -> str:
     return (
         f"This machine does not offer {listed([f'{one.name} {one.build}' for one in left_out])}, because a node announces "
-        f"at most {MAX_BUILDS} renderers, and fewer if their names are long. Remove unused templates or versions."
+        f"at most {MAX_BUILDS} renderers, and fewer if their names are long."
     )
+
+
+def _beyond_limit(left_out: list[EngineBuild]) -> str:
+    return f"{describe_left_out(left_out)} {LIMIT_REMEDY}"
 
 
 def _within_limit(

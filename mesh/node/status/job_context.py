@@ -36,7 +36,7 @@ class JobContext:
     removed: Callable[[NodeId], bool] = lambda _node: False
     """Returns whether a node was removed from the mesh. Advice never names such a node."""
     online: Callable[[NodeId], bool] = lambda _node: True
-    hold: Callable[[NodeId], str] = lambda _node: ""
+    hold: Callable[[NodeId, str], str] = lambda _node, _its: ""
     """Returns why a node starts no rendering, and until when."""
     offline: Callable[[JobView], Mapping[NodeId, int]] = lambda _view: {}
     """Returns the offline machines that suit a job in all but memory, each with its bytes of memory, or 0 if unknown."""

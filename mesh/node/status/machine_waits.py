@@ -52,15 +52,17 @@ def held_machines(context: JobContext, view: JobView) -> Problem:
 
 
 def _holds(context: JobContext, view: JobView) -> str:
-    alike: dict[str, list[str]] = {}
+    alike: dict[str, list[NodeId]] = {}
     for node in view.waits.held:
-        alike.setdefault(context.hold(node) or "not rendering", []).append(context.node_name(node))
+        alike.setdefault(context.hold(node, "its") or "not rendering", []).append(node)
     parts = []
-    for text, names in sorted(alike.items()):
-        who = listed(sorted(names)) if len(names) <= MAX_NAMED else f"{len(names)} machines"
-        parts.append(
-            f"{who} is {text}" if len(names) == 1 else f"{who} are {text.replace(' its ', ' their ')}"
-        )
+    for text, nodes in sorted(alike.items()):
+        names = sorted(map(context.node_name, nodes))
+        who = listed(names) if len(names) <= MAX_NAMED else f"{len(names)} machines"
+        if len(nodes) == 1:
+            parts.append(f"{who} is {text}")
+        else:
+            parts.append(f"{who} are {context.hold(nodes[0], 'their') or text}")
     return ", ".join(parts)
 
 

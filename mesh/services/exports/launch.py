@@ -48,7 +48,7 @@ async def run_worker(
         raise ExportFailed(name=task.name, reason=error.strerror or error) from error
     mistakes = Mistakes()
     for refusal in refusals:
-        mistakes.add(rebuilt(reword(refusal.error), refusal.kind, refusal.exit_code))
+        mistakes.add(rebuilt(refusal.marked_text.cleaned(reword), refusal.kind, refusal.exit_code))
     mistakes.tell()
     if status != 0:
         reason = f"the process that makes it {describe_exit(status)}. The node's output may have details"

@@ -243,7 +243,7 @@ def main() -> None:
     try:
         _export(from_json(ExportTask, given["task"]), Paths(*map(Path, given["paths"])), given["environment"])
     except MeshError as error:
-        _send(ExportReport(refusals=tuple(Refusal(str(one), one.kind, one.exit_code) for one in error.each)))
+        _send(ExportReport(refusals=tuple(Refusal.of(one) for one in error.each)))
         sys.exit(1)
 
 

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
-import re
-
 from mesh.errors import ExitCode, MeshError
+
+UPLOAD_ADVICE = {
+    "restore-files": "Pack {them} into the scene (File > External Data > Pack Resources), upload a zip of the whole project"
+}
+"""The user probably still has a file that is missing here, and has only left it out of the upload."""
 
 
 class BadArchive(MeshError):
@@ -26,12 +29,6 @@ class NotInUpload(MeshError):
     Data > Pack Resources), or upload a zip of the whole project with relative paths."""
 
     kind = "NotInUpload"
-
-
-def with_upload_advice(message: str) -> str:
-    """The user probably still has a file that is missing here, and has only left it out of the upload."""
-    advice = r"Pack \1 into the scene (File > External Data > Pack Resources), upload a zip of the whole project, or"
-    return re.sub(r"Restore (it|them), or", advice, message)
 
 
 class UnknownProject(MeshError):

@@ -176,7 +176,9 @@ def _scene_movie(
 ) -> SceneMovie | None:
     """Return what the sandbox has found, in which only the upload could be read. Raises its error, or BadProject."""
     if planned.movie_error is not None:
-        raise rebuilt(planned.movie_error.error, planned.movie_error.kind, planned.movie_error.exit_code)
+        raise rebuilt(
+            planned.movie_error.marked_text, planned.movie_error.kind, planned.movie_error.exit_code
+        )
     if (movie := planned.movie) is None:
         return None
     sound = checked_files((("sound", movie.sound, 0),), scene, readable)[0].local if movie.sound else None

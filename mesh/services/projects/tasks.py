@@ -58,7 +58,8 @@ async def run_task(
         hear_refused(answer.refused)
     mistakes = Mistakes()
     for refusal in answer.refusals:
-        mistakes.add(rebuilt(without_folder(refusal.error, task.folder), refusal.kind, refusal.exit_code))
+        message = refusal.marked_text.cleaned(lambda text: without_folder(text, task.folder))
+        mistakes.add(rebuilt(message, refusal.kind, refusal.exit_code))
     mistakes.tell()
     return answer
 
@@ -71,7 +72,9 @@ def paths_in_upload(folder: Path) -> Iterator[None]:
     except MeshError as errors:
         mistakes = Mistakes()
         for error in errors.each:
-            message = without_folder(without_folder(str(error), os.path.realpath(folder)), str(folder))
+            message = error.marked_text.cleaned(
+                lambda text: without_folder(without_folder(text, os.path.realpath(folder)), str(folder))
+            )
             if isinstance(error, RefusedByNode):
                 mistakes.add(rebuilt(message, str(error.details["kind"]), error.exit_code))
             else:

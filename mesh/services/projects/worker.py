@@ -28,7 +28,7 @@ from mesh.model.controls import JobControls
 from mesh.model.litter import is_litter
 from mesh.model.look import Look
 from mesh.services.projects.archives import check_whole, extract
-from mesh.services.projects.errors import BadArchive, NoRoomForUpload, NotInUpload, with_upload_advice
+from mesh.services.projects.errors import UPLOAD_ADVICE, BadArchive, NoRoomForUpload, NotInUpload
 from mesh.services.projects.messages import (
     ANSWER_FILE,
     RESULT_FILE,
@@ -233,7 +233,7 @@ def _run(task: WorkerTask, plans: list[Plan[Any]]) -> WorkerAnswer:
 def _refusal(error: MeshError) -> Refusal:
     if error.kind == "OutsideFolder":
         error = NotInUpload(**error.details)
-    return Refusal(with_upload_advice(str(error)), error.kind, error.exit_code)
+    return Refusal.of(error, error.marked_text.reworded(UPLOAD_ADVICE))
 
 
 def _answer() -> WorkerAnswer:

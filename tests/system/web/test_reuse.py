@@ -122,7 +122,7 @@ def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, page
         farm.wait_for_job(page.url.rpartition("/")[2], lambda job: job.frames_done == 6)
 
     expect(page.locator("main")).to_contain_text("5 of 6 frames unchanged")
-    expect(page.locator(".tile .flags")).to_have_text([""] * 5 + ["Changed"])
+    expect(page.locator(".tile .flags")).to_have_text([""] * 5 + ["Not reused"])
     check_accessibility(page)
 
 

@@ -6,6 +6,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from pathlib import Path
 
+from mesh.errors import marked
 from mesh.media.description import PictureDescription, SourceOverrides
 from mesh.media.errors import UnsettledSource
 
@@ -25,7 +26,8 @@ def describe_images(paths: Sequence[Path], overrides: SourceOverrides) -> tuple[
         first = first or picture
         for (its, remedy), (expected, _) in zip(_shared(picture), _shared(first), strict=True):
             if its != expected:
-                reason = f"{path.name} {its}, but {paths[0].name} {expected}. {remedy}, or choose a range with --frames"
+                reason = f"{path.name} {its}, but {paths[0].name} {expected}. {remedy}"
+                reason = marked("{reason}, or choose a range {@with-frames:with --frames}", reason=reason)
                 raise UnsettledSource(name=path.parent, reason=reason)
         found[replace(picture, rate=first.rate)] = None
     return tuple(found)

@@ -15,7 +15,7 @@ from mesh.engines.movie_options import PackagedFrames, frame_name
 from mesh.engines.options import unpack
 from mesh.engines.playback import Playback
 from mesh.engines.registry import engine
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.jobs.kinds.movie.describing import describe_images
 from mesh.jobs.kinds.movie.sequences import (
     IMAGES,
@@ -123,7 +123,10 @@ class FrameSource:
         steps = {b - a for a, b in pairwise(frames)}
         if steps - {1} and not (may_step and len(steps) == 1):
             gap = next(a + 1 for a, b in pairwise(frames) if b != a + 1)
-            reason = f"frame {gap} is missing. Render it, or choose a range without gaps with --frames"
+            reason: str = marked(
+                "frame {gap} is missing. Render it, or choose a range without gaps {@with-frames:with --frames}",
+                gap=gap,
+            )
             if len(steps) == 1 and frames[2:]:
                 reason = f"its frames have a step of {min(steps)}. Render all of them, with --frames {frames[0]}-{frames[-1]}"
             raise NoMovieFrames(name=self.name, reason=reason)
@@ -153,9 +156,10 @@ def planned_frames(
     lacking = set(chosen).difference(parse_frames(detail.done) if detail.done else ())
     if lacking and status.state in (JobState.FAILED, JobState.CANCELLED):
         command = "retry" if status.state is JobState.FAILED else "resubmit"
-        reason = (
-            f"it has ended without {frames_in_words(lacking)}. Choose other frames with --frames, "
-            f"or first run: {job_command(command, status.short)}"
+        reason = marked(
+            "it has ended without {frames}. Choose other frames {@with-frames:with --frames}, or first run: {command}",
+            frames=frames_in_words(lacking),
+            command=job_command(command, status.short),
         )
         raise NoMovieFrames(name=status.name, reason=reason)
 

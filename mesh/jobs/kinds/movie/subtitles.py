@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from fractions import Fraction
 
-from mesh.errors import Mistakes
+from mesh.errors import Mistakes, marked
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.subtitles.cues import MILLISECONDS, SubtitleTrack, Timeline, clock_time
@@ -57,8 +57,12 @@ def place_tracks(
 
 def _elsewhere(track: SubtitleTrack, frames: Timeline) -> BadSubtitles:
     first, last = track.cues[0].start / MILLISECONDS, max(cue.end for cue in track.cues) / MILLISECONDS
+    times = (
+        f"the cues of {track.name} run from {clock_time(first)} to {clock_time(last)}, but the frames from "
+        f"{clock_time(frames.origin)} to {clock_time(frames.origin + frames.length / frames.rate)}"
+    )
     return BadSubtitles(
-        reason=f"the cues of {track.name} run from {clock_time(first)} to {clock_time(last)}, but the frames from "
-        f"{clock_time(frames.origin)} to {clock_time(frames.origin + frames.length / frames.rate)}. "
-        "Give the time of the first frame with --subtitle-time"
+        reason=marked(
+            "{times}. {@subtitle-time:Give the time of the first frame with --subtitle-time}", times=times
+        )
     )

@@ -9,7 +9,7 @@ from fractions import Fraction
 from pathlib import Path
 
 from mesh.engines.contract import NoBuild
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan, place_tracks
 from mesh.jobs.results.outputs import OutputPattern, work_folder
@@ -151,7 +151,9 @@ def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
         reason = "other nodes cannot read the --ocio file. Collect the frames as EXR, and encode their folder"
         mistakes.add(BadMovie(file=wish.output, reason=reason))
     if rate is None and wish.settings is None:
-        reason = f"the frame rate of {source.name} is not known. Specify it with --fps"
+        reason = marked(
+            "the frame rate of {name} is not known. Specify it {@with-fps:with --fps}", name=source.name
+        )
         mistakes.add(BadMovie(file=wish.output, reason=reason))
     with mistakes:
         settings = wish.settings_of(source)

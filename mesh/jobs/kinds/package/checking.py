@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from mesh.api.client import ApiClient
 from mesh.engines.jpeg2000_options import MOVIE_FILE
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.kinds.movie.looks import NO_VARIABLES, check_colorspace, with_look
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames, names_images
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
@@ -220,7 +220,10 @@ def _frame_format(request: PackageRequest, source: FrameSource, original: Origin
     if original is None:
         if (rate := request.rate or source.rate) is None:
             raise BadPackageRequest(
-                reason=f"the frame rate of {source.name} is not known. Specify it with --fps"
+                reason=marked(
+                    "the frame rate of {name} is not known. Specify it {@with-fps:with --fps}",
+                    name=source.name,
+                )
             )
         return request.settings.frame_format(size, Fraction(rate))
     frames = original.format
@@ -286,6 +289,11 @@ def _check_whole_samples(segments: Sequence[int], rate: Fraction) -> None:
     step = (SAMPLE_RATE / rate).denominator
     if odd := [length for length in segments if length % step]:
         raise BadPackageRequest(
-            reason=f"at {float(rate):.5g} fps, a segment with sound must have a multiple of {step} frames, and one has "
-            f"{odd[0]}. Change that with --frames, --segment-length or --segment-starts"
+            reason=marked(
+                "at {rate:.5g} fps, a segment with sound must have a multiple of {step} frames, and one has "
+                "{length}. Change that {@with-frames:with --frames, --segment-length or --segment-starts}",
+                rate=float(rate),
+                step=step,
+                length=odd[0],
+            )
         )

@@ -7,7 +7,7 @@ import { h } from "../lib/dom.js";
 import { may } from "../session.js";
 import { withTracks } from "../upload.js";
 import { showExports, startExport } from "../views/exports.js";
-import { choiceField, nameFields, soundFields, subtitleFields, textField, textOf } from "./fields.js";
+import { choiceField, MOVIE_WORDS, soundFields, subtitleFields, textField, textOf } from "./fields.js";
 
 /** @param {Api.JobStatus} job */
 export function canArchive(job) {
@@ -67,7 +67,7 @@ async function requestPackage(job, form) {
       await withTracks(form, (tracks) => startExport("packages", { ...request, ...tracks }, wholeShotQuery(job))),
     );
   } catch (error) {
-    if (error instanceof ApiError) error.message = nameFields(error.message, { frames: "Frames", fps: "Frame rate" });
+    if (error instanceof ApiError) error.reword(MOVIE_WORDS);
     throw error;
   }
 }

@@ -71,36 +71,23 @@ export function subtitleFields() {
 }
 
 /**
- * Rewrites a message of the node that proposes flags for subtitles. The forms take the language from the file's name.
- * @param {string} message
+ * The node's advice on frames, sound and subtitles, for the forms that have these fields.
+ * @type {import("../lib/api.js").FormWords}
  */
-function withoutSubtitleFlags(message) {
-  return message
-    .replace(/Specify it, as in --\w+-language en/, "Put it into the file's name, as in film.en.srt")
-    .replace(", or name its encoding with --subtitle-encoding", "")
-    .replace("Give the time of the first frame with --subtitle-time", "Export them so that the first frame is at 0:00")
-    .replace(/Name a .* with --subtitle-font/, "Make this package with `mesh package`, which can embed your own font");
-}
-
-/** @param {string} message */
-function withoutSoundFlags(message) {
-  return message
-    .replace(/check --fps and --frames, .* --sound-start/, "or check the frame rate and the frames")
-    .replace(/Add --channels 5\.1 to mix them into the surround channels/, "Export it as 5.1")
-    .replace(/([Aa]dd|else) --channel-order (film|smpte)/g, "$1 the channel order “$2”")
-    .replace(/(?<=with |but )--channel-order/g, "the field “Channel order”");
-}
-
-/**
- * Rewrites a message of the node that proposes flags, so that it proposes the form's fields instead.
- * @param {string} message
- * @param {Record<string, string>} labels The label of the field for each flag.
- */
-export function nameFields(message, labels) {
-  return withoutSoundFlags(withoutSubtitleFlags(message)).replace(/with --([a-z-]+)/g, (all, flag) =>
-    labels[flag] ? `in the field “${labels[flag]}”` : all,
-  );
-}
+export const MOVIE_WORDS = {
+  "with-frames": "in the field “Frames”",
+  "with-fps": "in the field “Frame rate”",
+  "any-size-preset": "choose WebM or ProRes 4444",
+  "check-timing": "or check the frame rate and the frames",
+  "mix-down": "Export it as 5.1",
+  "channel-order": "the field “Channel order”",
+  "film-order": "the channel order “film”",
+  "smpte-order": "the channel order “smpte”",
+  "subtitle-language": "Put it into the file's name, as in film.en.srt",
+  "subtitle-encoding": "",
+  "subtitle-time": "Export them so that the first frame is at 0:00",
+  "subtitle-font": "Make this package with `mesh package`, which can embed your own font",
+};
 
 /**
  * @param {FormData} form

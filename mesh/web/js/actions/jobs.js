@@ -208,7 +208,7 @@ const SETTINGS = [
     name: "after",
     label: "Start after jobs",
     hint: "Names or IDs, separated by commas.",
-    current: (job) => job.after.map((text) => /\(([0-9a-f-]+)\)$/.exec(text)?.[1] ?? text).join(", "),
+    current: (job) => job.after_ids.map((id) => `${id.slice(0, 4)}-${id.slice(4, 8)}`).join(", "),
     parse: words,
   },
   ...CONTROLS,

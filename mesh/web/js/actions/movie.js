@@ -7,7 +7,7 @@ import { h } from "../lib/dom.js";
 import { may } from "../session.js";
 import { withTracks } from "../upload.js";
 import { applyToEach, nameList, subject } from "./bar.js";
-import { checkField, choiceField, nameFields, soundFields, subtitleFields, textField, textOf } from "./fields.js";
+import { checkField, choiceField, MOVIE_WORDS, soundFields, subtitleFields, textField, textOf } from "./fields.js";
 
 /** @type {[preset: string, text: string, extension: string][]} Browsers play the first two. */
 export const PRESETS = [
@@ -65,13 +65,7 @@ async function requestMovie(job, form) {
     const path = `jobs/${job.job}/movie${queryText(wholeShotQuery(job))}`;
     await withTracks(form, (tracks) => post(path, { ...request, ...tracks }));
   } catch (error) {
-    if (error instanceof ApiError) {
-      const message = error.message.replace(
-        /encode a \.mov file with\s+--preset prores4444/,
-        "choose WebM or ProRes 4444",
-      );
-      error.message = nameFields(message, { frames: "Frames", fps: "Frame rate" });
-    }
+    if (error instanceof ApiError) error.reword(MOVIE_WORDS);
     throw error;
   }
 }

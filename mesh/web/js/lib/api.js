@@ -5,12 +5,28 @@ export class ApiError extends Error {
   /**
    * @param {string} message
    * @param {number} status
+   * @param {Api.MessagePart[]} parts The message in pieces, if it marks advice for a terminal.
    */
-  constructor(message, status) {
+  constructor(message, status, parts = [{ text: message, proposal: "", facts: {} }]) {
     super(message);
     this.status = status;
+    this.parts = parts;
+  }
+
+  /**
+   * Gives the message's advice in the words of a form. Advice for which `words` has no entry stays as it is.
+   * @param {FormWords} words
+   */
+  reword(words) {
+    this.parts = this.parts.map((part) => {
+      const own = Object.hasOwn(words, part.proposal) ? words[part.proposal] : undefined;
+      return { ...part, text: typeof own === "function" ? own(part.facts) : (own ?? part.text) };
+    });
+    this.message = this.parts.map((part) => part.text).join("");
   }
 }
+
+/** @typedef {Record<string, string | ((facts: Record<string, string>) => string)>} FormWords By the name of a proposal. */
 
 /** @typedef {Record<string, string | number | undefined>} Query */
 
@@ -51,7 +67,8 @@ export async function request(address, options = {}) {
   if (response.ok) return response;
   if (response.status === 401) dispatchEvent(new Event("unauthorized"));
   const answer = await response.json().catch(() => null);
-  throw new ApiError(answer?.error ?? `The request failed with status ${response.status}.`, response.status);
+  const message = answer?.error ?? `The request failed with status ${response.status}.`;
+  throw new ApiError(message, response.status, answer?.parts);
 }
 
 /**

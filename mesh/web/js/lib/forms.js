@@ -10,17 +10,18 @@ import { callout } from "./widgets.js";
 /** Runs a form's request, one at a time, and keeps its error for the form to show. */
 export class FormRequest {
   busy = false;
-  error = "";
+  /** @type {ApiError | null} */
+  error = null;
 
   /** @param {() => Promise<unknown>} request */
   async run(request) {
     if (this.busy) return;
-    Object.assign(this, { busy: true, error: "" });
+    Object.assign(this, { busy: true, error: null });
     try {
       await request();
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      this.error = error.message;
+      this.error = error;
     } finally {
       this.busy = false;
       redraw();
@@ -40,7 +41,7 @@ export class FormRequest {
   }
 
   drawError() {
-    return this.error && h("div", { key: "error", role: "alert" }, callout("bad", this.error));
+    return this.error && h("div", { key: "error", role: "alert" }, callout("bad", this.error.message));
   }
 }
 

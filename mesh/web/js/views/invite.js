@@ -149,15 +149,25 @@ function drawPermission(port) {
 }
 
 /**
- * Shows the node's message with this form's fields in place of commands, and its numbered alternatives as a list.
- * @param {string} message
+ * Shows the node's message with this form's fields in place of commands, and its alternatives as a list.
+ * @param {import("../lib/api.js").ApiError} error
  */
-function drawRefusal(message) {
-  const [cause = "", ...alternatives] = message
-    .replace(/run `mesh port open` on [^,]+/, (command) => (session.link.shared ? command : `tick “${OPEN_PORT}”`))
-    .replace(/run `mesh invite --at (\S+)`/g, "enter $1 under “On a VPN, or through a port that I have forwarded”")
-    .replace(/creates the mesh and runs `[^`]+`/, "starts a new farm and invites you as an artist")
-    .split(/ \(\d\) /);
+function drawRefusal(error) {
+  /** @param {string} address */
+  const enter = (address) => `enter ${address} under “On a VPN, or through a port that I have forwarded”`;
+  error.reword({
+    ...(session.link.shared ? {} : { "open-port": `tick “${OPEN_PORT}”` }),
+    "invite-at": ({ port }) => enter(`ADDRESS:${port}`),
+    "invite-at-public": ({ port }) => enter(`PUBLIC_ADDRESS:${port}`),
+    "invite-at-vpn": ({ port }) => enter(`VPN_ADDRESS:${port}`),
+    "friend-invites": "starts a new farm and invites you as an artist",
+  });
+  const paragraphs = [""];
+  for (const { proposal, text } of error.parts) {
+    if (proposal === "alternative") paragraphs.push("");
+    else paragraphs[paragraphs.length - 1] += text;
+  }
+  const [cause = "", ...alternatives] = paragraphs.map((text) => text.trim());
   return h(
     "div.stack",
     { key: "error", role: "alert" },

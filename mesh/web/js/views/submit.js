@@ -13,11 +13,9 @@ import { may, session } from "../session.js";
 import { discardProject, uploadProject } from "../upload.js";
 import { exportList, startExport } from "./exports.js";
 import { drawMachines } from "./job/machines.js";
-import { bakeRequest, drawFields, inWordsOfTheForm, isBlend, jobSpec, submitter } from "./submit_fields.js";
+import { bakeRequest, drawFields, formWords, isBlend, jobSpec, submitter } from "./submit_fields.js";
 
 const TITLE = "Submit a job";
-/** The page shows the job's current machines, with buttons, in place of this note. */
-const MACHINES_NOTE = /^\d+ of \d+ machines? can render it/;
 const EXTENSIONS = [".blend", ".glb", ".gltf", ".kdenlive", ".mlt", ".pov", ".sif", ".sifz", ".ffconcat", ".zip"];
 
 /** @param {AbortSignal} signal */
@@ -116,7 +114,7 @@ class SubmitView {
       else plan = await post(`projects/${project.id}/submissions${query}`, jobSpec(project, form));
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      error.message = inWordsOfTheForm(error.message);
+      error.reword(formWords());
       if (isShown()) throw error;
       notify("bad", `${name} was not submitted. ${error.message}`);
       return discardProject(project);
@@ -250,8 +248,9 @@ function drawSubmitted(plan) {
           : h("a.button", { href: href(`/jobs/${job}`) }, "Open the job"),
       ),
     ),
-    [...new Set(plan.notes.map((note) => note.text))].map(
-      (text) => !MACHINES_NOTE.test(text) && callout("warn", `Note: ${text}`),
+    // The job's current machines are shown below, with buttons.
+    [...new Set(plan.notes.filter((note) => !note.repeats_machines).map((note) => note.text))].map((text) =>
+      callout("warn", `Note: ${text}`),
     ),
     status && drawMachines(status),
   );

@@ -1,7 +1,7 @@
 /** The fields of the submit form, and the requests that they describe. */
 
 import { controlFields, controlsOf } from "../actions/controls.js";
-import { checkField, choiceField, nameFields, textField, textOf, words } from "../actions/fields.js";
+import { checkField, choiceField, MOVIE_WORDS, textField, textOf, words } from "../actions/fields.js";
 import { PRESETS } from "../actions/movie.js";
 import { farm } from "../farm.js";
 import { ApiError } from "../lib/api.js";
@@ -205,24 +205,20 @@ export function submitter() {
 }
 
 /**
- * The node's messages name the flags of `mesh submit`.
- * @param {string} message
+ * The node's advice in the words of this form.
+ * @returns {import("../lib/api.js").FormWords}
  */
-export function inWordsOfTheForm(message) {
+export function formWords() {
   const forbidden = 'The owner of this node has not allowed "scripts" under [web] in mesh.toml, so use the add-on.';
-  const scripts = session.allowed.includes("scripts") ? `Tick “${SCRIPTS}” to allow it.` : forbidden;
-  return nameFields(message, {
-    name: "Job name",
-    frames: "Frames",
-    camera: "Cameras",
-    scene: "Scenes",
-    fps: "Frame rate",
-  })
-    .replace(/(Allow|Or allow) it for this job with --allow-scripts\./, scripts)
-    .replace("--no-scripts", `“${NO_SCRIPTS}”`)
-    .replace("If you trust the archive, add --allow-scripts.", scripts)
-    .replace(/--preset, .* need --movie FILE\./, "A frame rate and a sound need a format in the field “Movie”.")
-    .replace("captions need --movie, --dcp or --imf", "captions need a format in the field “Movie”")
-    .replaceAll("add the add-on with --addon", "tick the add-on under “Add-ons”")
-    .replaceAll("use --allow-missing", `tick “${MISSING}”`);
+  return {
+    ...MOVIE_WORDS,
+    "with-name": "in the field “Job name”",
+    "one-frame": ({ frame }) => ` in the field “Frames”, for example ${frame}`,
+    "allow-scripts": session.allowed.includes("scripts") ? `Tick “${SCRIPTS}” to allow it.` : forbidden,
+    "no-scripts": `“${NO_SCRIPTS}”`,
+    "options-need-movie": "A frame rate and a sound need a format in the field “Movie”.",
+    movie: "a format in the field “Movie”",
+    "add-addon": "tick the add-on under “Add-ons”",
+    "allow-missing": `tick “${MISSING}”`,
+  };
 }

@@ -217,18 +217,13 @@ function drawPicture(job, frame, tile, running) {
       h(
         "div.flags",
         {},
-        tile.change && h("span", { title: tile.change }, badge("busy", changeLabel(tile))),
+        tile.change && h("span", { title: tile.change }, badge("busy", "Not reused")),
         tile.flags.map((flag) => badge("warn", FLAGS[flag].label)),
       ),
     ];
   }
   if (running) return h("div.pending", {}, percent(running.fraction), progress("Rendered", ["busy", running.fraction]));
   return h("div.pending", {}, tile ? badge("bad", "Failed") : job.state === "cancelled" ? "Cancelled" : "Waiting");
-}
-
-/** @param {Api.FrameTile} tile */
-function changeLabel(tile) {
-  return tile.change.includes(" changed, compared with ") ? "Changed" : "Rendered";
 }
 
 /**
