@@ -18,10 +18,13 @@ from mesh.addon.render_mesh import older_nodes
 from mesh.api.bodies.core import Refusal
 from mesh.api.convert import from_json, to_json
 from mesh.api.errors import from_node
+from mesh.engines.blender.obstacles import NotAsItIs
+from mesh.engines.blender.uploads import _missing_problem
 from mesh.errors import BadConfig, MessagePart, SeveralErrors, marked
 from mesh.jobs.submission import BadJobName
 from mesh.model.doctor import from_error
 from mesh.node.network.port_mapping import CannotOpenPort
+from mesh.services.projects.worker import _refusal
 
 SOURCE = Path(__file__).parent.parent / "mesh"
 _MESSAGE = (
@@ -205,3 +208,9 @@ def test_the_doctor_does_not_split_a_message_inside_a_path():
         "settings", BadConfig(field="a", where="/St. Ives/mesh.toml", reason="b", hint="Fix it.")
     )
     assert (result.message, result.fix) == ("The setting a in /St. Ives/mesh.toml is wrong: b.", "Fix it.")
+
+
+def test_an_upload_is_told_to_pack_a_missing_file_instead_of_restoring_it():
+    refusal = _refusal(NotAsItIs(file="a.blend", reason=_missing_problem(["Restore it, or.png"])))
+    assert "missing: Restore it, or.png. Pack it into the scene" in refusal.error
+    assert [part.proposal for part in refusal.parts if part.proposal] == ["allow-missing"]

@@ -90,6 +90,7 @@ def library() -> dict[str, Any]:
     bpy.ops.wm.save_mainfile()
     facts: dict[str, Any] = {"refusal": sent_by(bpy.ops.render_mesh.frame).trouble}
     facts["has_button"] = bool(panel().button("Library Folders…"))
+    facts["press"] = sent_by(bpy.ops.render_mesh.animation).trouble
     bpy.ops.render_mesh.add_library(directory=f"{maps}{os.sep}")
     bpy.ops.wm.open_mainfile(filepath=str(BLEND))
     facts["allowed"] = [

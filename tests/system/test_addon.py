@@ -169,6 +169,7 @@ def test_a_library_folder_outlasts_opening_a_file_but_not_joining_another_farm(t
     said = with_files("library", tmp_path, blender, ada)
 
     assert f'add "{tmp_path}/server/maps" under “Library Folders”' in said["refusal"]
+    assert "under “Library Folders”" in said["press"]
     assert said["has_button"]
     assert said["allowed"] == ["", ""]
     assert said["listed"]
