@@ -234,6 +234,22 @@ def edit(scene):
 
 
 @case
+def scene_strips(scene):
+    """The scene of the second strip is at its frame 7 while the edit is at frame 2."""
+
+    def strips_of(owner):
+        editor = owner.sequence_editor_create()
+        return editor.strips if hasattr(editor, "strips") else editor.sequences
+
+    for frame, (name, start) in enumerate((("first", 1), ("second", 7)), 1):
+        shot = bpy.data.scenes.new(name)
+        shot.frame_start = shot.frame_end = start
+        strips_of(shot).new_image(name, picture(name).filepath, 1, start)
+        strips_of(scene).new_scene(name, shot, 1, frame).scene_input = "SEQUENCER"
+    strips_of(scene).new_image("credits", picture("credits").filepath, 1, 3)
+
+
+@case
 def rigged(scene):
     """Everything is wrong at once, and an option overcomes each."""
     scene.cycles.device = "GPU"

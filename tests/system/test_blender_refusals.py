@@ -32,7 +32,16 @@ from tools.harness.system_blender import NEWEST, USUAL
 SCRIPT = Path(__file__).with_name("blender_refusals.py")
 VERSIONS = few((USUAL, NEWEST, "debian"))
 LAYERED = ("in_background_layer", "collider_of_one_layer")
-IN_EVERY_VERSION = ("unread", "read", "edit", "only_composites", "no_camera", "optix", *LAYERED)
+IN_EVERY_VERSION = (
+    "unread",
+    "read",
+    "edit",
+    "scene_strips",
+    "only_composites",
+    "no_camera",
+    "optix",
+    *LAYERED,
+)
 
 
 @pytest.fixture(scope="module")
@@ -94,6 +103,12 @@ def test_only_the_strips_of_the_job_s_frames_are_required(scene, version):
     plan = planned(blender_or_skip(version), scene("edit", version), frames=(4, 5))
 
     assert missing(plan) == {"fading", "shown"}
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+@pytest.mark.parametrize(("frames", "needed"), [((2,), {"second"}), ((2, 3), {"second", "credits"})])
+def test_only_the_scenes_of_the_job_s_strips_are_required(scene, version, frames, needed):
+    assert missing(planned(blender_or_skip(version), scene("scene_strips", version), frames=frames)) == needed
 
 
 def test_the_frames_are_those_that_blender_renders_with_all_files(scene, node, tmp_path):

@@ -9,23 +9,33 @@ from typing import Any
 
 import bpy
 
-from .datablocks import all_strips
+from .datablocks import all_strips, editor_strips, reachable
 from .overrides import curves, is_animated
 from .pieces import scenes_of
 
 
 def turn_off_idle(scene: Any, frames: Sequence[int]) -> None:
-    """Nothing is turned off if the scene may be evaluated at other times than its frames."""
-    scenes = scenes_of(scene)
-    if not any(map(_changes_time, scenes)):
-        _hide_objects(scenes, frames)
+    """Nothing is turned off in a scene that may be evaluated at other times than its frames, as one in a scene strip is."""
+    if not (_changes_time(scene) or _shows_itself(scene)):
         _mute_strips(all_strips(scene), min(frames), max(frames))
+    scenes = scenes_of(scene)
+    if not any(_changes_time(other) or _scenes_in(all_strips(other)) for other in scenes):
+        _hide_objects(scenes, frames)
 
 
 def _changes_time(scene: Any) -> bool:
     render = scene.render
     is_remapped = render.frame_map_old != render.frame_map_new or is_animated(render, "use_motion_blur")
-    return is_remapped or any(strip.type in ("SPEED", "SCENE") for strip in all_strips(scene))
+    return is_remapped or any(strip.type == "SPEED" for strip in all_strips(scene))
+
+
+def _shows_itself(scene: Any) -> bool:
+    shown = {other: _scenes_in(editor_strips(other)) for other in bpy.data.scenes}
+    return scene in reachable(shown[scene], shown)
+
+
+def _scenes_in(strips: Sequence[Any]) -> list[Any]:
+    return [strip.scene for strip in strips if strip.type == "SCENE" and strip.scene]
 
 
 def _hide_objects(scenes: Sequence[Any], frames: Sequence[int]) -> None:
@@ -79,8 +89,12 @@ def _mute_strips(strips: Sequence[Any], first: int, last: int) -> None:
     if any(one and one.type in ("ADJUSTMENT", "MULTICAM") for one in read):  # these read whole channels
         return
     for strip in strips:
-        if strip.type in ("MOVIE", "IMAGE") and strip not in read and not strip.parent_meta():
+        if strip.type in ("MOVIE", "IMAGE", "SCENE") and strip not in read and not strip.parent_meta():
             is_renamed = hasattr(strip, "left_handle")  # since Blender 5.1
             start = strip.left_handle if is_renamed else strip.frame_final_start
             end = strip.right_handle if is_renamed else strip.frame_final_end
-            strip.mute |= end <= first or last < start
+            is_idle = end <= first or last < start
+            strip.mute |= is_idle
+            if is_idle and strip.type == "SCENE":
+                with suppress(AttributeError, RuntimeError):  # a muted strip's scene still counts as read
+                    strip.scene = None
