@@ -222,4 +222,4 @@ def _are_namesakes(records: Records, job: str, other: str) -> bool:
 def why_outdated(job: JobStatus) -> str:
     """The cause without the advice. A node up to 0.5.0 reports the two only as one message."""
     causes = (problem.sentence for problem in job.problems if problem.topic == Topic.OUTDATED)
-    return job.outdated and next(causes, "a job that it depends on has changed")
+    return job.outdated and next(causes, job.outdated)
