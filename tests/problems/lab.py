@@ -10,6 +10,7 @@ from contextlib import AbstractContextManager, ExitStack, contextmanager
 from itertools import count
 from pathlib import Path
 from typing import TypeVar
+from unittest.mock import patch
 
 from mesh.control.client import Client
 from mesh.model.status import JobState
@@ -121,5 +122,7 @@ class Lab:
 
 @contextmanager
 def new_lab(root: Path) -> Iterator[Lab]:
-    with virtual_farm(root) as farm, ExitStack() as stack:
+    # Finding out what a template's sandbox must contain is a fifth of a case's cost, and this farm has no sandboxes.
+    no_installation = patch("mesh.engines.command.builds.installation", lambda *_: ())
+    with no_installation, virtual_farm(root) as farm, ExitStack() as stack:
         yield Lab(farm, stack)

@@ -11,6 +11,8 @@ from functools import partial
 
 import pytest
 
+from mesh.api.convert import to_json
+from mesh.control.fixes import post_fix
 from mesh.model.problems.fix import Fix, FixRole
 from mesh.model.problems.kind import MAX_SHORT
 from mesh.model.problems.problem import Problem
@@ -54,7 +56,9 @@ def test_all_views_show_a_problem_until_any_of_its_fixes_is_run(case: Case, tmp_
                     lab.reset()
                 situation, problem = _provoke(lab, case)
             way(lab, situation, problem)
-            _see_it_go(lab, situation, problem)
+            until(partial(_is_gone, lab, situation, problem.kind), lab.client(situation.seen_on).problems)
+        for view in views_of(situation):
+            view.lacks(lab, situation.seen_on, problem)
 
 
 def _find(lab: Lab, situation: Situation, kind: str) -> Problem | None:
@@ -69,10 +73,8 @@ def _provoke(lab: Lab, case: Case) -> tuple[Situation, Problem]:
     return situation, until(lambda: _find(lab, situation, case.kind), lab.client(situation.seen_on).problems)
 
 
-def _see_it_go(lab: Lab, situation: Situation, problem: Problem) -> None:
-    until(lambda: not _find(lab, situation, problem.kind), lambda: problem)
-    for view in views_of(situation):
-        view.lacks(lab, situation.seen_on, problem)
+def _is_gone(lab: Lab, situation: Situation, kind: str) -> bool:
+    return _find(lab, situation, kind) is None
 
 
 def _check_words(problem: Problem) -> None:
@@ -97,9 +99,7 @@ def _ways_out(situation: Situation, problem: Problem) -> Iterator[Way]:
         if fix.command and fix.role is not FixRole.VIEWER:
             yield partial(_by_command, index)
         if fix.request:
-            yield from (
-                partial(_by_button, view, index) for view in views_of(situation) if hasattr(view, "press")
-            )
+            yield partial(_by_button, index)
     if situation.otherwise:
         yield lambda _lab, situation, _problem: situation.otherwise()
 
@@ -109,9 +109,14 @@ def _by_command(index: int, lab: Lab, situation: Situation, problem: Problem) ->
     _type_command(lab, situation, problem.fixes[index])
 
 
-def _by_button(view, index: int, lab: Lab, situation: Situation, problem: Problem) -> None:
+def _by_button(index: int, lab: Lab, situation: Situation, problem: Problem) -> None:
+    """The buttons of all views must send the same request, so the node needs to carry it out only once."""
+    fix = problem.fixes[index]
+    for view in views_of(situation):
+        if hasattr(view, "press") and (sent := view.press(lab, situation.seen_on, problem, fix)):
+            assert sent == (fix.request.path, to_json(fix.request.body)), view.__name__
     situation.prepare()
-    view.press(lab, situation.seen_on, problem, problem.fixes[index])
+    assert not post_fix(lab.client(situation.seen_on), fix.request)
 
 
 def _type_command(lab: Lab, situation: Situation, fix: Fix) -> str:

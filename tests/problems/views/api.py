@@ -1,6 +1,5 @@
-"""The control API: the list of problems, the status, and the job itself. Its button is the fix's request."""
+"""The control API: the list of problems, the status, and the job itself."""
 
-from mesh.api.bodies.core import Nothing
 from mesh.model.problems.problem import SubjectKind, Topic
 from mesh.model.status_problems import problem_of, ref_of
 from tests.problems.matching import same
@@ -31,7 +30,3 @@ def shows(lab, machine, problem):
 def lacks(lab, machine, problem):
     for problems in _lists(lab, machine, problem):
         assert (problem.kind, problem.subject) not in [(found.kind, found.subject) for found in problems]
-
-
-def press(lab, machine, problem, fix):
-    lab.client(machine)._post(Nothing, fix.request.path, fix.request.body)

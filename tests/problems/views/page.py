@@ -4,7 +4,6 @@ import json
 
 import trio
 
-from mesh.api.bodies.core import Nothing
 from mesh.api.convert import from_json
 from mesh.model.problems.fix import FixRole
 from mesh.model.problems.problem import Outlook, Problem, SubjectKind
@@ -91,10 +90,9 @@ def lacks(lab, machine, problem):
 
 
 def press(lab, machine, problem, fix):
-    """Without a button, this sends the request that the fix's command sends."""
-    request = {"path": fix.request.path, "body": fix.request.body}
-    if page_script.is_running() and _is_button(fix):
-        answer = _ask(_farm(lab, machine), machine, problem, "admin", press=fix.label)
-        assert answer["wasAsked"] == bool(fix.request.confirm)
-        (request,) = answer["posted"]
-    lab.client(machine)._post(Nothing, request["path"], request["body"])
+    if not (page_script.is_running() and _is_button(fix)):
+        return None
+    answer = _ask(_farm(lab, machine), machine, problem, "admin", press=fix.label)
+    assert answer["wasAsked"] == bool(fix.request.confirm)
+    (request,) = answer["posted"]
+    return request["path"], request["body"]

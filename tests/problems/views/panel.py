@@ -1,20 +1,14 @@
 """Blender's panel: the add-on's own drawing code and operators, with a stand-in for `bpy`."""
 
 from mesh.addon.render_mesh.problems import offer_key
-from mesh.api.bodies.core import Nothing
 from mesh.api.convert import to_json
 from mesh.model.problems.problem import SubjectKind
 from tests.problems.matching import without_amounts
 from tests.support.panel_stand_in import Panel
 
 
-def _panel(lab, machine):
-    client = lab.client(machine)
-
-    def post(path, body):
-        client._post(Nothing, path, body or {})
-
-    return Panel(to_json(client.status()), post)
+def _panel(lab, machine, post=None):
+    return Panel(to_json(lab.client(machine).status()), post)
 
 
 def _job(problem):
@@ -65,7 +59,10 @@ def lacks(lab, machine, problem):
 
 
 def press(lab, machine, problem, fix):
-    panel = _panel(lab, machine)
+    posted = []
+    panel = _panel(lab, machine, lambda path, body: posted.append((path, body or {})))
     ((operator, given),) = _buttons(panel.draw(_job(problem)), fix)
     assert panel.run(operator, **vars(given)) == {"FINISHED"}, panel.reports
     assert panel.dialogs or not fix.request.confirm
+    (request,) = posted
+    return request

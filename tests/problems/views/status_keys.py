@@ -1,6 +1,7 @@
 """The view with keys, on 80 columns. Its button is the key `x`. It gets a whole status, because the feed needs a real socket."""
 
 import time
+from unittest.mock import patch
 
 from mesh.ui.problems import OUTLOOKS
 from mesh.ui.status import keys
@@ -53,5 +54,7 @@ def press(lab, machine, problem, fix):
     for key in "xy" if len(fixes) == 1 else f"x{fixes.index(fix) + 1}\ny":
         keys.press(state, key)
     (action,) = state.outbox
-    outcome = action.perform(lab.client(machine))
-    assert not outcome.urgency.is_trouble, outcome.text
+    with patch("mesh.ui.status.actions.post_fix", return_value=()) as post_fix:
+        action.perform(lab.client(machine))
+    _client, request = post_fix.call_args.args
+    return request.path, request.body
