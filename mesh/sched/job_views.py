@@ -151,6 +151,9 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
     return WaitView(
         after=after,
         obstacles=obstacles,
+        of_renderers=frozenset(
+            cause for cause, peers in kept_out.items() if any(peer.engines for peer in peers)
+        ),
         scene=lost,
         scene_lost=lost and core.alive(job.submitter),
         memory=largest_memory,

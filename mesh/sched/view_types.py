@@ -164,6 +164,9 @@ class WaitView:
     """Jobs that must be done first."""
     obstacles: tuple[tuple[Obstacle, int], ...] = ()
     """If no online node may take part, how many nodes each obstacle keeps out."""
+    of_renderers: frozenset[Obstacle] = frozenset()
+    """Those of the `obstacles` that keep out a node that renders. A node that only submits counts its peers but not itself,
+    so only these are the same on every node."""
     scene: bool = False
     """No online node has its scene."""
     scene_lost: bool = False

@@ -67,7 +67,8 @@ def _holds(context: JobContext, view: JobView) -> str:
 
 
 def unable_machines(context: JobContext, view: JobView) -> Problem:
-    job, obstacles = context.ref(view), {obstacle for obstacle, _ in view.waits.obstacles}
+    job = context.ref(view)
+    obstacles = view.waits.of_renderers or {obstacle for obstacle, _ in view.waits.obstacles}
     if view.policy.site and (sites := _within(view, context.out_of_reach())):
         return kinds.site_unreachable(job, sites=sites)
     if view.on and all(map(context.removed, view.on)):
