@@ -107,6 +107,15 @@ def store_scene(
     return _send(client, files, sent, progress)
 
 
+def restore_scene(client: ApiClient, files: Sequence[LocalFile]) -> None:
+    """Store a job's scene again. A job also needs the list of its files, which the node stores only if it reads them itself.
+
+    Raises as `store_scene` does.
+    """
+    if _have_read(client, files, None, _ignore) is None:
+        _send(client, files, _ignore, _ignore)
+
+
 def compare_with_stored(
     client: ApiClient, files: Sequence[LocalFile], scene: StoredScene, suspects: Collection[Path]
 ) -> None:

@@ -32,6 +32,7 @@ from mesh.model.frames import format_frames, parse_frames
 from mesh.model.ids import JobId
 from mesh.model.kinds import PACKAGE_ENGINE
 from mesh.model.look import Look
+from mesh.model.problems.kinds.job_data import scene_lost
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
 from mesh.system.real_paths import real_path
@@ -226,6 +227,12 @@ class ShotUpdate:
     """The scene files that have been saved again since the current frames were rendered."""
     alike: tuple[str, ...] = ()
     """The jobs at its destination that are of today's version."""
+
+    @property
+    def has_lost_scene(self) -> bool:
+        """Whether a continued job waits for a scene that no machine has."""
+        problems = (problem for one in self.continued for problem in one.job.problems)
+        return any(problem.kind == scene_lost.name for problem in problems)
 
     @property
     def replaces_others(self) -> bool:

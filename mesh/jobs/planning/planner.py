@@ -289,6 +289,8 @@ class Planner:
         if has_new_files(job, self.records, scene.known):
             return None
         job = updater.update(job)
+        if job.update and job.update.has_lost_scene:  # only a scan knows the list of its files
+            return None
         if job.has_new_jobs or (version and _needs_new_version(job)):
             return None
         return _in_last_version(job, scene) if version else job

@@ -17,7 +17,7 @@ from mesh.api.terms import JobChange, JobTerms
 from mesh.engines.movie_options import frame_name
 from mesh.errors import MeshError
 from mesh.jobs.controls import Controls, controls_of
-from mesh.jobs.files.sending import is_out_of_space, store_scene
+from mesh.jobs.files.sending import is_out_of_space, restore_scene, store_scene
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.movies import planned_source
@@ -107,6 +107,8 @@ def _store_inputs(client: ApiClient, job: PlannedJob, update: ShotUpdate) -> Non
         with suppress(OSError):
             files += [SceneFile(str(number), path, path.stat().st_size)] if path.is_file() else []
     store_scene(client, files, lambda _size: None, lambda _transfer: None)
+    if update.has_lost_scene and job.scene.prepared:
+        restore_scene(client, job.scene.prepared.files)
 
 
 def awaited_jobs(

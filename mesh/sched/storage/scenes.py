@@ -64,7 +64,7 @@ class Scenes:
         core = self._core
         self._follow_edit(job)
         self._recheck_if_reopened(job)
-        job.stored.scene_asked |= self._is_needed_by_workers(job)
+        job.stored.scene_asked |= self._is_needed_by_workers(job) or self._is_unconfirmed_holder(job)
         if (
             job.stored.scene is not SceneState.ABSENT
             or job.ended
@@ -95,6 +95,12 @@ class Scenes:
             job.stored.scene_asked |= core.me in job.facts.scene_holders
             if job.stored.scene is SceneState.HERE:
                 job.stored.scene, job.stored.scene_asked = SceneState.ABSENT, True  # as after a restart
+
+    def _is_unconfirmed_holder(self, job: Job) -> bool:
+        """Return whether an earlier process run has recorded the scene as held. Other nodes rely on that, so even a node
+        that does not render checks that its cache still has it."""
+        is_absent = job.stored.scene is SceneState.ABSENT and not job.ended
+        return is_absent and self._core.me in job.facts.scene_holders
 
     def _is_needed_by_workers(self, job: Job) -> bool:
         """Return whether this node must fetch the scene for a pool's workers. They cannot fetch from a

@@ -63,10 +63,8 @@ def scene_removed(job: JobRef) -> Words:
 def scene_lost(job: JobRef, *, submitter: str) -> Words:
     """The stored scene was damaged or evicted, and no online machine has a copy."""
     sentence = f"its scene was damaged on {submitter} or deleted there to free disk space, and no other online machine has it"
-    # An update stores the scene's files again, but not the list of them. Only a new job replaces a list that is lost.
     again = advice("Submit the same scene again with --update to let it continue")
-    cancel = job.cancel().offer("If it still waits, repeat that after you cancel it")
-    return _scene_gone(sentence, again, cancel)
+    return _scene_gone(sentence, again, job.cancel().offer("If you no longer have it, cancel the job"))
 
 
 def _scene_gone(sentence: str, *fixes: Fix) -> Words:
