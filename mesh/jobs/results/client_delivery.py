@@ -221,7 +221,12 @@ def _status(client: ApiClient, job: str) -> JobStatus | None:
 
 def _pending(client: ApiClient, job: str) -> PendingWriter | None:
     status = _status(client, job)
-    return PendingWriter(status.name, status.destination) if status and status.delivery in UNDER_WAY else None
+    if status is None or status.delivery not in UNDER_WAY:
+        return None
+    # The node reports the end of the delivery a moment after the job was cancelled.
+    if status.state is JobState.CANCELLED and status.frames_delivered >= status.frames_done:
+        return None
+    return PendingWriter(status.name, status.destination)
 
 
 def _job_words(client: ApiClient, job: str) -> str:
