@@ -19,6 +19,8 @@ class BlockerCause(StrEnum):
     DELETED_JOB = "deleted-job"
     ABSENT_DRIVE = "absent-drive"
     OTHER_DRIVE = "other-drive"
+    SILENT_DRIVE = "silent-drive"
+    """It is never stored, because the attempt is still running."""
     SCENE_TOO_LARGE = "scene-too-large"
     JOB_FILE = "job-file"
     """A watched job file must be saved again or put back."""

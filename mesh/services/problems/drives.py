@@ -13,6 +13,7 @@ _OF_DRIVE = {
     deliveries.other_drive.name: drives.swapped,
     requests.other_drive.name: drives.swapped,
     deliveries.drive_silent.name: drives.silent,
+    requests.drive_silent.name: drives.silent,
 }
 
 
@@ -20,4 +21,4 @@ def drive_problems(of_jobs: Iterable[Problem]) -> list[Problem]:
     found = {
         problem.facts["mount"]: _OF_DRIVE[problem.kind] for problem in of_jobs if problem.kind in _OF_DRIVE
     }
-    return [found[mount](drives.drive_at(mount)) for mount in sorted(found)]
+    return [found[mount](drives.drive_at(mount)) for mount in sorted(found) if mount]

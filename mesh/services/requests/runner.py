@@ -46,10 +46,8 @@ from mesh.services.requests.lifecycle import (
 )
 from mesh.services.requests.request import Request
 from mesh.services.requests.schedule import POLL_SECONDS, RETRY_SECONDS, AttemptSchedule
+from mesh.services.requests.silent_drives import SilentDrives, drives_of
 from mesh.services.requests.store import RequestStore
-from mesh.services.requests.views import destination_of
-from mesh.system import resources
-from mesh.system.real_paths import current_mount
 
 logger = logging.getLogger(__name__)
 T = TypeVar("T")
@@ -67,6 +65,7 @@ class RequestRunner:
         self._node, self._store, self._jobs, self._dependencies = node, store, jobs, dependencies
         self.inbox = AddonInbox(node.paths.inbox, store)
         self.tasks = ServiceTasks("waiting jobs")
+        self.silent_drives = SilentDrives(node.revision.bump)
         self._schedule = AttemptSchedule()
         self._woken = trio.Event()
         self._check_jobs_at = 0.0
@@ -172,10 +171,13 @@ class RequestRunner:
 
     async def _serve(self, request: Request) -> None:
         token = secrets.token_hex(16)
-        try:
-            event = await self._attempt(request, token)
-        except Exception as error:  # noqa: BLE001 - one scene must not stop the others
-            event = _after_crash(request, error)
+        async with trio.open_nursery() as nursery:
+            nursery.start_soon(self.silent_drives.watch, request)
+            try:
+                event = await self._attempt(request, token)
+            except Exception as error:  # noqa: BLE001 - one scene must not stop the others
+                event = _after_crash(request, error)
+            nursery.cancel_scope.cancel()
         async with self._store.lock:
             now = self._store.requests.get(request.job)
             blocker = None
@@ -220,9 +222,7 @@ class RequestRunner:
             return self._file_threads
         if request.kind is RequestKind.PRESS:
             return self._press_threads
-        mounts = set(resources.mount_points())
-        paths = (request.body.scene, destination_of(request))
-        drives = frozenset(current_mount(path, Path(path).anchor, mounts) for path in paths)
+        drives = frozenset(drives_of(request))
         return self._update_threads.setdefault(drives, trio.CapacityLimiter(_MAX_UPDATES))
 
     def _arrival(self, request: Request) -> Arrival:

@@ -53,6 +53,7 @@ class RequestService:
         self._runner = RequestRunner(node, self._store, jobs, self.dependencies)
         self.watched = WatchedRequests(self._store, jobs, self._runner.wake)
         self.run = self._runner.run
+        self._shown = self._runner.silent_drives.shown
 
     # --- reading --------------------------------------------------------------------------------------
 
@@ -81,7 +82,7 @@ class RequestService:
         return {job: request.name for job, request in self._store.deleted.items()}
 
     def status(self, request: Request) -> JobStatus:
-        return views.job_status(request, self._store.requests, self._jobs, unix_ms())
+        return views.job_status(self._shown(request), self._store.requests, self._jobs, unix_ms())
 
     def detail(self, request: Request) -> JobDetail:
         return views.job_detail(request, self.status(request), self.dependencies.awaited_versions(request))
@@ -91,17 +92,17 @@ class RequestService:
 
     def problems(self) -> Iterator[Problem]:
         """Yield what the open requests wait for."""
-        return filter(None, map(waiting_problem, self._store.open_requests()))
+        return filter(None, map(waiting_problem, map(self._shown, self._store.open_requests())))
 
     def update_outcome(self, text: str) -> ShotPlan:
         """Raises UnknownJob."""
-        return views.update_outcome(self._find(text, RequestKind.UPDATE))
+        return views.update_outcome(self._shown(self._find(text, RequestKind.UPDATE)))
 
     async def press_outcome(self, text: str) -> InboxOutcome:
         """Raises UnknownJob and HomeUnwritable."""
         if await self._runner.inbox.take_new():
             self._runner.wake()
-        return views.press_outcome(self._find(text, RequestKind.PRESS))
+        return views.press_outcome(self._shown(self._find(text, RequestKind.PRESS)))
 
     def check_begun(self, job: JobId) -> None:
         """For commands that need a real job. Raises NotBegun, UpdateFailed and JobHasEnded."""

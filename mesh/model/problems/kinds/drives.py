@@ -34,7 +34,7 @@ def swapped(drive: ProblemSubject) -> Words:
 
 @kind("drive-silent", Outlook.NEEDS_PERSON)
 def silent(drive: ProblemSubject) -> Words:
-    """A drive or a file server has not answered a delivery for over a minute."""
+    """A drive or a file server has not answered a delivery or a request for over a minute."""
     check = advice("Check its cable or its server")
     return Words(f"Drive not responding: {drive.name}", "it has not answered for over a minute", (check,))
 

@@ -29,7 +29,7 @@ def after_waiting(job: JobRef, *, before: JobRef, cause: Problem | None) -> Word
 def after_blocked(job: JobRef, *, before: JobRef, cause: Problem | None) -> Words:
     """The job starts after another, which cannot continue until somebody acts."""
     words = _after_waiting(f"Held up by {before.name}", before, cause)
-    anyway = job.lift("after").offer("Or start this job anyway") if words.fixes else _start_anyway(job)
+    anyway = job.lift("after").offer("Or start this job anyway") if words.fixes else start_anyway(job)
     return replace(words, fixes=(*words.fixes, anyway))
 
 
@@ -54,17 +54,17 @@ def after_failed(job: JobRef, *, before: JobRef, failed: int) -> Words:
 def after_cancelled(job: JobRef, *, before: JobRef) -> Words:
     """The job starts after another, which is cancelled."""
     sentence = f"it starts after {before.label}, which is cancelled"
-    return Words(f"Waits for cancelled job {before.name}", sentence, (_start_anyway(job),))
+    return Words(f"Waits for cancelled job {before.name}", sentence, (start_anyway(job),))
 
 
 @kind("job-after-unknown", Outlook.NEEDS_PERSON, Topic.WAITING)
 def after_unknown(job: JobRef, *, before: JobRef) -> Words:
     """The job starts after another, which no online machine knows."""
     sentence = f"it starts after job {before.short}, which this machine does not know"
-    return Words("Waits for an unknown job", sentence, (_start_anyway(job),))
+    return Words("Waits for an unknown job", sentence, (start_anyway(job),))
 
 
-def _start_anyway(job: JobRef) -> Fix:
+def start_anyway(job: JobRef) -> Fix:
     return job.lift("after").offer("Start it anyway")
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.kinds.job_dependencies import start_anyway
 from mesh.model.problems.local_actions import accept_drive, delete, forget_drive
 from mesh.model.problems.problem import Outlook, Topic
 
@@ -81,7 +82,7 @@ def after_blocked(job: JobRef, *, before: JobRef) -> Words:
     """The request starts after a job that cannot finish until somebody acts."""
     sentence = f"it starts when {before.name} is done and its frames are written, but that job is held up"
     details = look_at("show", before.short).offer("See why")
-    return Words(f"Held up by {before.name}", sentence, (details, _start_anyway(job)))
+    return Words(f"Held up by {before.name}", sentence, (details, start_anyway(job)))
 
 
 @kind("request-after-stopped", Outlook.NEEDS_PERSON, Topic.WAITING)
@@ -91,7 +92,7 @@ def after_stopped(job: JobRef, *, before: JobRef, has_failed: bool) -> Words:
     sentence = (
         f"it waits for {before.name}, which {ended}. It starts when {before.name} has been rendered again"
     )
-    fixes = (advice(f"Render {before.name} again"), _start_anyway(job))
+    fixes = (advice(f"Render {before.name} again"), start_anyway(job))
     return Words(f"Waits for {state} job {before.name}", sentence, fixes, _with_start_anyway(sentence, job))
 
 
@@ -99,17 +100,11 @@ def after_stopped(job: JobRef, *, before: JobRef, has_failed: bool) -> Words:
 def after_deleted(job: JobRef) -> Words:
     """The request starts after a job that was deleted or has expired."""
     sentence = "it cannot start, because a job that it comes after was deleted or has expired"
-    return Words(
-        "Waits for a deleted job", sentence, (_start_anyway(job),), _with_start_anyway(sentence, job)
-    )
-
-
-def _start_anyway(job: JobRef) -> Fix:
-    return job.lift("after").offer("Start it anyway")
+    return Words("Waits for a deleted job", sentence, (start_anyway(job),), _with_start_anyway(sentence, job))
 
 
 def _with_start_anyway(sentence: str, job: JobRef) -> str:
-    return f"{sentence}. To start it anyway, run `{_start_anyway(job).command}`"
+    return f"{sentence}. To start it anyway, run `{start_anyway(job).command}`"
 
 
 @kind("request-drive-absent", Outlook.NEEDS_PERSON, Topic.WAITING)
@@ -128,3 +123,11 @@ def other_drive(job: JobRef, *, mount: str) -> Words:
     accept = accept_drive(mount).offer("Or use the drive that is there now")
     message = f"{sentence}. To use that one instead, run: {accept.command}"
     return Words(f"Wrong drive at {mount}", sentence, (advice("Mount its own drive"), accept), message)
+
+
+@kind("request-drive-silent", Outlook.NEEDS_PERSON, Topic.WAITING)
+def drive_silent(job: JobRef, *, mount: str) -> Words:
+    """The drive of the request's scene or destination has not answered for over a minute. `mount` is empty if a link leads to it."""
+    drive = f"the drive at {mount}" if mount else "the drive of its scene or its output folder"
+    check = advice("Check its cable or its server, and the job starts by itself")
+    return Words("Its drive does not respond", f"{drive} has not answered for over a minute", (check,))
