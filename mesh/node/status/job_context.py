@@ -47,6 +47,8 @@ class JobContext:
     manages: Callable[[NodeId], bool] = lambda _node: True
     """Returns whether this node may send orders to a machine."""
     me: NodeId | None = None
+    namesake: Callable[[NodeId], NodeId | None] = lambda _removed: None
+    """Returns the member that has the name of a removed node."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

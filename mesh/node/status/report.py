@@ -42,6 +42,7 @@ from mesh.node.status.stalls import stalled_frames
 from mesh.node.status.stills import still_status
 from mesh.node.status.time_left import fraction_done, queue_of, running_work, time_left
 from mesh.node.status.turns import TURN_KINDS
+from mesh.node.status.undelivered import delivery_state
 from mesh.node.status.wait_reasons import WaitReasons, missing_paths
 from mesh.sched.view_types import JobView
 from mesh.wire.jobs import EditName
@@ -116,7 +117,14 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         lasting_hold=partial(_lasting_hold, node),
         manages=lambda machine: machine == node.me or node.identity.may(Right.MANAGE),
         me=node.me,
+        namesake=partial(_namesake, node),
     )
+
+
+def _namesake(node: Node, removed: NodeId) -> NodeId | None:
+    standing, name = node.roster.standing, node.directory.node_name(removed)
+    members = (other for other, admission in standing.admitted.items() if admission.name == name)
+    return next((other for other in members if other not in standing.removed), None)
 
 
 def _lasting_hold(node: Node, machine: NodeId) -> Hold:
@@ -215,7 +223,7 @@ def job_status(
         files=picture.files,
         ended_ms=view.ended_ms,
         frames_delivered=view.delivery.frames,
-        delivery=view.delivery.state,
+        delivery=delivery_state(told, view),
         delivered_ms=view.delivery.unix_ms if view.delivery.state is DeliveryState.DELIVERED else 0,
         delivery_waiting=message_of(by_topic.get(Topic.DELIVERY)),
         unlisted=view.unlisted,

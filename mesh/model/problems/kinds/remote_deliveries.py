@@ -12,13 +12,21 @@ from mesh.model.problems.problem import Outlook, Topic
 
 @kind("delivery-submitter-removed", Outlook.NEVER, Topic.DELIVERY)
 def submitter_removed(job: JobRef) -> Words:
-    """The machine that was to write the frames was removed from the farm. If it was invited again, only it knows what it has written."""
+    """The machine that was to write the frames was removed from the farm."""
     sentence = "the node that was to write its frames was removed"
     fetch, give_up = (
         job.collect().offer("Fetch them"),
         delete(job).offer("If you have them already, delete the job"),
     )
     return Words("No machine writes its frames", sentence, (fetch, give_up), f"{sentence}; {fetch.proposal}")
+
+
+@kind("delivery-submitter-rejoined", Outlook.PASSES, is_routine=True)
+def submitter_rejoined(job: JobRef, *, submitter: str) -> Words:
+    """The machine that writes the frames was removed, and has joined again. As a new member, it may not report on the job."""
+    sentence = f"{submitter} was removed and has joined again, so only it knows which frames it has written"
+    details = look_at("show", job.short, where=submitter).offer("See the delivery")
+    return Words(f"Delivery is known only on {submitter}", sentence, (details,))
 
 
 @kind("delivery-submitter-off", Outlook.PASSES, Topic.DELIVERY)
