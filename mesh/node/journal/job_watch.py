@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from itertools import islice
+from zlib import crc32
 
 import trio
 
@@ -204,7 +205,8 @@ class JobWatch:
                 self._polled[job] = _SETTLE_POLLS
                 return
             again = self._newest_edit(job, *REVIVING)
-            key = alert_key(event, job, view.buckets_done, again)
+            # An open alert keeps its text, whose advice would be wrong once the job has another kind of problem.
+            key = alert_key(event, job, view.buckets_done, again, crc32(problem.kind.encode()))
             text = f"{view.frames_done} of {plural(len(view.manifest.frames), 'frame')} rendered; {problem.message}"
             self._writer.raise_alert(key, _alert(event, view, "is stalled", text), since)
         for entry, alert in self._writer.open_alerts(event):
