@@ -244,7 +244,8 @@ def _draw_buttons(layout, job: dict) -> list[str]:
 
 
 def draw_warnings(context, layout, job: dict) -> None:
-    for warning in job.get("warnings", ())[:3]:
+    stalls = {problem["message"] for problem in job.get("problems", ())}  # those are warnings too
+    for warning in [warning for warning in job.get("warnings", ()) if warning not in stalls][:3]:
         note(context, layout, f"Warning from {for_blender(warning)}", "ERROR")
 
 

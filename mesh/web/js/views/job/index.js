@@ -162,7 +162,7 @@ function drawMessages(job) {
     ["busy", "Network", job.sending],
     ["bad", "Last failure", job.frames_failed ? (job.failures.at(-1) ?? "") : ""],
     [job.frames_reused ? "good" : "idle", "Reuse", job.reuse_summary],
-    ["warn", "Warning", job.warnings.join("\n")],
+    ["warn", "Warning", sceneWarnings(job).join("\n")],
   ];
   return messages.map(([tone, name, text]) => text && callout(tone, h("strong", {}, `${name}: `), text));
 }
@@ -185,4 +185,9 @@ function drawTabs(job, sheet, viewed) {
     "Views of the job",
     links.map(([text, rest]) => [text, href(`/jobs/${job.job}${rest && `/${rest}`}`), rest.split("/")[0] === current]),
   );
+}
+
+/** For the sake of older programs, `warnings` also has the message of each stalled frame. */
+function sceneWarnings(job) {
+  return job.warnings.filter((warning) => !job.problems.some((problem) => problem.message === warning));
 }
