@@ -7,6 +7,7 @@ Both homes use the same private addresses. Only a node inside Ada's namespace ma
 
 import json
 import os
+import re
 import signal
 import subprocess
 import time
@@ -14,6 +15,7 @@ from contextlib import ExitStack, closing
 
 import pytest
 
+from mesh.model.problems.kinds.network import NEW_INVITE
 from mesh.net.portmap.gateway import LEASE_SECONDS, TEST_GATEWAY
 from tests.support.real_nodes import PATIENCE
 from tools.harness.fork_server import run_mesh
@@ -27,7 +29,7 @@ pytestmark = [
 ]
 each_protocol = pytest.mark.parametrize("protocol", ["NAT-PMP", "UPnP"])
 
-PUBLIC, FRIENDS_PUBLIC = "11.0.0.1", "11.0.0.2"
+PUBLIC, FRIENDS_PUBLIC, NEW_PUBLIC = "11.0.0.1", "11.0.0.2", "11.0.0.3"
 """miniupnpd refuses the ranges that are reserved for documentation."""
 ROUTER, COMPUTER, PORT = "192.168.1.1", "192.168.1.10", 7401
 
@@ -69,8 +71,11 @@ class Homes:
         self._ada.ip("address", "add", f"{address}/24", "dev", "vpn")
 
     def move_behind_providers_nat(self):
+        self.change_public_address("100.64.0.9")
+
+    def change_public_address(self, address):
         self._router.ip("address", "flush", "dev", "wan")
-        self._router.ip("address", "add", "100.64.0.9/24", "dev", "wan")
+        self._router.ip("address", "add", f"{address}/24", "dev", "wan")
 
     def start_miniupnpd(self, protocol, allowed_ports="1024-65535", allowed_hosts="192.168.1.0/24"):
         """It runs until its namespace is closed. Its debug mode would log every port that it refuses to the console."""
@@ -195,6 +200,26 @@ def test_a_friend_joins_with_one_paste_and_renders(homes, protocol, tmp_path):
     assert homes.forwards() == [(PORT, COMPUTER, PORT)]
     assert "Port mapping is off." in mesh(ada, "port", "close")
     assert homes.forwards() == []
+
+
+def test_a_friend_returns_with_a_new_invite_after_the_public_address_has_changed(homes):
+    homes.start_miniupnpd("NAT-PMP")
+    ada = homes.start_ada("--create")
+    friend = homes.start_friend(mesh(ada, "invite", "--internet", "--yes").strip())
+    wait_for_members(friend, 2)
+    with friend.connect() as client:
+        member = client.status().me
+    friend.end()
+    homes.change_public_address(NEW_PUBLIC)
+
+    (advised,) = re.findall("`mesh (.*?)`", NEW_INVITE)
+    invite = mesh(ada, *advised.split()).strip()
+
+    assert invite.endswith(f"@{NEW_PUBLIC}:{PORT}")
+    friend = homes.start_friend(invite)
+    wait_for_members(friend, 2)
+    with friend.connect() as client:
+        assert client.status().me == member
 
 
 @each_protocol
