@@ -14,6 +14,7 @@ from mesh.api.bodies.core import SceneFile, SubmitRequest
 from mesh.api.terms import JobTerms
 from mesh.engines.options import pack
 from mesh.engines.sleep import Options
+from mesh.model.problems.problem import Problem
 from mesh.model.status import JobStatus
 from mesh.model.traits import Picture
 from mesh.sched.sync.dissemination import Dissemination
@@ -52,11 +53,14 @@ def submit_sleeping(lab: Lab, name: str, **fields) -> str:
     return job
 
 
-def wait_for_problem(lab: Lab, job: str, kind: str, on: str = DESK) -> None:
-    def is_reported() -> bool:
-        return any((found.kind, found.subject.id) == (kind, job) for found in lab.client(on).problems())
+def find_problem(lab: Lab, subject: str | None, kind: str, on: str = DESK) -> Problem | None:
+    """Without the ID of a subject, any will do."""
+    of_kind = (found for found in lab.client(on).problems() if found.kind == kind)
+    return next((found for found in of_kind if subject in (None, found.subject.id)), None)
 
-    until(is_reported, lab.client(on).problems)
+
+def wait_for_problem(lab: Lab, subject: str | None, kind: str, on: str = DESK) -> Problem:
+    return until(lambda: find_problem(lab, subject, kind, on), lab.client(on).problems)
 
 
 def for_good(lab: Lab, change) -> Callable[[], None]:

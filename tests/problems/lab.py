@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator
 from contextlib import AbstractContextManager, ExitStack, contextmanager
@@ -12,16 +13,19 @@ from pathlib import Path
 from typing import TypeVar
 from unittest.mock import patch
 
+import pytest
+
 from mesh.control.client import Client
 from mesh.model.status import JobState
 from tests.week.farm import Farm, virtual_farm
 from tests.week.model import DESK, RACK
 from tests.week.painter import HEIGHT, WIDTH
 from tools.harness.fork_server import run_mesh
-from tools.harness.processes import LOOPBACK, start_node, wait_for_members
+from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
 
 T = TypeVar("T")
 _PATIENCE_SECONDS = 300.0
+linux_only = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
 
 
 def until(look: Callable[[], T], what: Callable[[], object]) -> T:
@@ -45,6 +49,10 @@ class Lab:
         self._stack = stack
         self._stopped: set[str] = set()
         self._numbers = count(1)
+
+    @property
+    def running(self) -> list[str]:
+        return [machine for machine in self.farm.nodes if machine not in self._stopped]
 
     def client(self, machine: str = DESK) -> Client:
         return self.farm.clients[machine]
@@ -104,13 +112,32 @@ class Lab:
         self.farm.nodes[machine].end()
         self._stopped.add(machine)
 
-    def start(self, machine: str) -> None:
+    def start(self, machine: str, code: str | None = None) -> None:
         old = self.farm.nodes[machine]
-        new = self.farm.nodes[machine] = start_node(machine, old.home, *LOOPBACK, environment=old.environment)
-        self._stack.callback(new.end)
+        new = self._launch(machine, old.home, code=code, environment=old.environment)
+        self.farm.nodes[machine] = new
         self.farm.clients[machine] = new.connect()
         self._stopped.remove(machine)
-        wait_for_members(new, len(self.farm.nodes) - len(self._stopped))
+        wait_for_members(new, len(self.running))
+
+    def add(self, machine: str, *options: str, **how) -> NodeProcess:
+        """Start one more machine. `how` has arguments of `start_node`."""
+        self.is_spent = True
+        node = self.farm.nodes[machine] = self._launch(machine, self.farm.root / machine, *options, **how)
+        self.farm.clients[machine] = node.connect()
+        return node
+
+    def start_namesake(self, machine: str, folder: str, code: str | None = None) -> NodeProcess:
+        """Start a node that has the name of a machine, but another data folder."""
+        self.is_spent = True
+        node = self._launch(machine, self.farm.root / folder, code=code)
+        node.connect().close()
+        return node
+
+    def _launch(self, name: str, home: Path, *options: str, **how) -> NodeProcess:
+        node = start_node(name, home, *options, *LOOPBACK, **how)
+        self._stack.callback(node.end)
+        return node
 
     def reset(self) -> None:
         for machine in sorted(self._stopped):

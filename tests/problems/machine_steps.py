@@ -5,9 +5,10 @@ from __future__ import annotations
 import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
+from datetime import datetime, timedelta
 
 from tests.problems.lab import Lab
-from tools.harness.processes import LOOPBACK, NodeProcess, start_node
+from tests.week.model import RACK
 
 SETTLE_SECONDS = 90.0
 """After this long a node has tried all addresses of a missing member, so that its finding no longer changes."""
@@ -19,7 +20,7 @@ def id_of(lab: Lab, machine: str) -> str:
 
 def during(lab: Lab, change: AbstractContextManager) -> Callable[[], None]:
     """Apply a change until the returned function is called, or the farm ends."""
-    stack = lab._stack.enter_context(ExitStack())
+    stack = lab.keep(ExitStack())
     stack.enter_context(change)
     return stack.close
 
@@ -55,9 +56,8 @@ def kill(lab: Lab, machine: str) -> None:
     time.sleep(SETTLE_SECONDS)
 
 
-def start_another(lab: Lab, name: str, folder: str, *options: str, code: str | None = None) -> NodeProcess:
-    node = start_node(name, lab.farm.root / folder, *options, *LOOPBACK, code=code)
-    lab._stack.callback(node.end)
-    lab.is_spent = True
-    node.connect().close()
-    return node
+def closed_link_to_rack(lab: Lab) -> tuple[str, str]:
+    """Return the address and the settings of a link that opens in three hours."""
+    opens = datetime.fromtimestamp(time.time()) + timedelta(hours=3)
+    url = next(node.address for node in lab.client(RACK).status().nodes if node.is_me)
+    return url, f"[[site.links]]\nurl = '{url}'\nhours = '{opens:%H:%M}-{opens + timedelta(hours=1):%H:%M}'"

@@ -8,7 +8,7 @@ from mesh.model.problems.problem import Problem
 
 def without_amounts(text: str) -> str:
     """Durations and percentages change between two looks."""
-    return re.sub(r"\d+ (s\b|%)|\d+(:\d\d)+", "#", text)
+    return re.sub(r"\d+ (s\b|%)|\d+(:\d\d)+\b", "#", text)
 
 
 def same(first: Problem, second: Problem) -> bool:

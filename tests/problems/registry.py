@@ -1,4 +1,4 @@
-"""Finds the cases in `cases` and the readers in `views`. A new file in either folder needs no entry here."""
+"""Finds the cases in `cases` and the readers in `views`."""
 
 from __future__ import annotations
 
@@ -12,6 +12,15 @@ from mesh.model.problems.kind import ProblemKind
 from tests.problems import cases, views
 from tests.problems.lab import Lab
 from tests.week.model import DESK
+
+GROUPS = {
+    "jobs": ("job_controls", "job_dependencies", "job_results"),
+    "job_resources": ("job_data", "job_machines"),
+    "files": ("deliveries", "remote_deliveries", "drives"),
+    "requests": ("requests",),
+    "machines": ("machines", "network", "reported"),
+}
+"""The files of `cases` that each `test_cases_of_GROUP.py` runs. One file for all of them would take minutes."""
 
 
 @dataclass(frozen=True)
@@ -56,8 +65,8 @@ def all_cases() -> list[Case]:
     return [value for module in _modules(cases) for value in vars(module).values() if isinstance(value, Case)]
 
 
-def kinds_without_case() -> set[str]:
-    return {name for module in _modules(cases) for name in getattr(module, "WITHOUT_CASE", ())}
+def cases_of(group: str) -> list[Case]:
+    return [case for case in all_cases() if case.provoke.__module__.rpartition(".")[2] in GROUPS[group]]
 
 
 def all_views() -> list[ModuleType]:

@@ -2,16 +2,12 @@
 
 from __future__ import annotations
 
-import sys
-
-import pytest
-
 from mesh.daemon.node_service import NodeService
 from mesh.model.problems.problem import Outlook
 from mesh.model.verdict import Verdict
-from tests.problems.lab import new_lab, until
+from tests.problems.lab import linux_only, new_lab, until
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+pytestmark = linux_only
 
 
 def test_a_finished_job_is_not_visited_again(tmp_path, monkeypatch):

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import json
-import sys
 
-import pytest
-
-from tests.problems.lab import new_lab
+from tests.problems.lab import linux_only, new_lab
 from tests.problems.machine_steps import edit_settings
 from tests.week.model import DESK, RACK
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+pytestmark = linux_only
 
 
 def findings(lab, machine, check):

@@ -3,9 +3,7 @@
 from __future__ import annotations
 
 import shutil
-import sys
 from collections.abc import Iterator
-from contextlib import ExitStack
 from functools import partial
 from types import SimpleNamespace
 from unittest.mock import patch
@@ -17,35 +15,28 @@ from mesh.api.bodies.core import Nothing
 from mesh.api.errors import RefusedByNode
 from mesh.config.paths import Paths
 from mesh.model.problems.fix import FixRole
-from mesh.model.problems.problem import Problem
 from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from mesh.node.rendering import input_space
 from mesh.services.delivery.written import FollowUp
 from mesh.system import resources
 from tests.problems.cases.deliveries import paused_job, render_onto_troubled_drive, wait_until_written
+from tests.problems.cases.remote_deliveries import the_submitter_is_invited_again
 from tests.problems.cases.requests import large_scene
 from tests.problems.drives import begin, new_drive, shrink_disk
-from tests.problems.lab import Lab, new_lab, until
+from tests.problems.job_steps import wait_for_problem
+from tests.problems.lab import Lab, linux_only, new_lab, until
 from tests.problems.watcher import JOB_FILE, watch
 from tests.support.one_process import fibers
 from tests.week.model import DESK, RACK
-from tools.harness.processes import LOOPBACK, start_node, wait_for_members
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
+pytestmark = linux_only
 
 
 @pytest.fixture
 def lab(tmp_path) -> Iterator[Lab]:
     with new_lab(tmp_path) as running:
         yield running
-
-
-def wait_for_problem(lab: Lab, kind: str) -> Problem:
-    client = lab.client()
-    return until(
-        lambda: next((found for found in client.problems() if found.kind == kind), None), client.problems
-    )
 
 
 def film_with_a_huge_shot(lab: Lab) -> str:
@@ -65,14 +56,14 @@ def test_an_update_fails_if_a_scene_can_never_fit_and_renders_its_other_shots(la
     done = lab.run(DESK, "submit", file, *options)
 
     assert (done.returncode, "Free some space" in done.stdout + done.stderr) == (1, True), done
-    assert wait_for_problem(lab, "request-scene-too-large").subject.name == "huge"
+    assert wait_for_problem(lab, None, "request-scene-too-large").subject.name == "huge"
     wait_until_written(lab, "small")
 
 
 def test_a_watched_shot_that_can_never_fit_needs_a_person(lab):
     (lab.folder / "film.toml").write_text(film_with_a_huge_shot(lab))
     watch(lab, lab.folder)
-    assert wait_for_problem(lab, "request-scene-too-large").subject.name == "huge"
+    assert wait_for_problem(lab, None, "request-scene-too-large").subject.name == "huge"
 
 
 def test_a_command_that_waits_for_its_files_fails_if_they_can_never_fit(lab):
@@ -102,7 +93,7 @@ def test_a_movie_whose_frames_can_never_fit_stops_and_says_why(lab):
 
     with patch("mesh.node.rendering.executor.why_inputs_never_fit", in_a_bare_store):
         shot = lab.submit("--movie", lab.folder / "shot.mp4", "--fps", 24)
-        problem = wait_for_problem(lab, "job-no-machine")
+        problem = wait_for_problem(lab, None, "job-no-machine")
     assert "too little disk space" in problem.sentence
     lab.mesh(*next(fix for fix in problem.fixes if fix.action == "retry").arguments)
     (movie,) = lab.client().job(shot).movies
@@ -117,7 +108,7 @@ def test_the_replace_button_covers_only_the_frames_that_were_asked_for(lab):
     for file in (asked_for, other):
         file.write_text("older")
     lab.mesh("resume", job)
-    _keep, replace = wait_for_problem(lab, "delivery-file-in-the-way").fixes
+    _keep, replace = wait_for_problem(lab, None, "delivery-file-in-the-way").fixes
     assert replace.role is FixRole.OWNER, "the page of this machine may not write to folders"
     assert replace.request.confirm
 
@@ -141,7 +132,7 @@ def test_a_finished_job_is_listed_when_its_drive_hangs(lab):
         assert not lab.client().problems()
         begin(lab, drive.troubled("hangs"))
         may_check[0] = True
-        assert wait_for_problem(lab, "delivery-drive-silent").subject.id == job
+        assert wait_for_problem(lab, None, "delivery-drive-silent").subject.id == job
 
 
 def test_collecting_problems_touches_no_drive(lab):
@@ -149,7 +140,7 @@ def test_collecting_problems_touches_no_drive(lab):
     job, _ = paused_job(lab)
     begin(lab, drive.troubled("hangs"))
     lab.mesh("resume", job, on=RACK)
-    wait_for_problem(lab, "drive-silent")
+    wait_for_problem(lab, None, "drive-silent")
     drive.touched.clear()
     assert lab.client().status().problems
     assert not drive.touched
@@ -175,22 +166,19 @@ def test_the_route_that_forgets_a_drive_refuses_an_unknown_one(lab, mount):
 
 
 def test_a_submitter_that_was_invited_again_delivers_its_job(lab):
-    job, file = paused_job(lab)
-    until(lambda: lab.client().job(job).status.durable, lab.client().jobs)
-    lab.stop(DESK)
-    lab.mesh("resume", job, on=RACK)
-    lab.wait_for_state(job, JobState.DONE, on=RACK)
-    lab.mesh("remove", DESK, on=RACK)
-    old, code = lab.farm.nodes[DESK], lab.client(RACK).invite(1, 1.0)
-    lab.run(DESK, "join", "--headless", *LOOPBACK)  # it learns that it was removed
-
-    node = start_node(DESK, old.home, *LOOPBACK, code=code, environment=old.environment)
-    lab.keep(ExitStack()).callback(node.end)
-    wait_for_members(node, 2)
-    lab.farm.clients[DESK] = node.connect()
-
-    until(file.exists, lab.client().jobs)
+    job = the_submitter_is_invited_again.provoke(lab).subject
     wait_until_written(lab, job)
     assert lab.client().job(job).status.frames_delivered == 3
     assert not lab.client().problems()
-    assert "not delivered" not in lab.mesh("jobs")
+    assert lab.client(RACK).job(job).status.verdict is Verdict.RENDERED
+    for machine in (DESK, RACK):
+        assert "not delivered" not in lab.mesh("jobs", on=machine)
+
+
+@pytest.mark.parametrize("is_running", [False, True])
+def test_a_shot_can_be_submitted_again_right_after_it_was_cancelled(lab, is_running):
+    lab.break_frames(1, 2, 3)
+    job = lab.submit(hangs=True) if is_running else lab.submit("--paused")
+    lab.wait_for_state(job, JobState.RUNNING if is_running else JobState.PAUSED)
+    lab.mesh("cancel", job)
+    lab.mesh(*lab.last_submit)

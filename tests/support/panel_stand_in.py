@@ -85,7 +85,9 @@ class Panel:
         self._post = post
         self.dialogs: list[str] = []
         self.reports: list[str] = []
-        self.session = addon.session.session = addon.session.Session(SimpleNamespace(control=""))
+        self.session = addon.session.session = addon.session.Session(
+            SimpleNamespace(control="", runtimes=None)
+        )
         self.session.farm.status = status
         self.session.ask = self._ask
         addon.widgets._unfolded.clear()

@@ -13,6 +13,7 @@ END_TO_END = ("journeys", "integration", "security")
 WITH_SYSTEM = (
     "tests/releases/test_scripts.py",
     "tests/week/test_weeks.py",
+    "tests/problems/test_cases_of_*.py",
     "tests/migration/test_farm.py",
     "tests/sim/test_hostile.py",
     "tests/sim/test_live.py",

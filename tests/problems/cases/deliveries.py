@@ -6,20 +6,19 @@ import shutil
 from collections.abc import Callable
 from pathlib import Path
 
+import trio
+
 from mesh.config.paths import Paths
 from mesh.model.problems.kinds import deliveries as kinds
 from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from tests.problems.drives import begin, new_drive
+from tests.problems.job_steps import shrink_disks, wait_until_copied
 from tests.problems.lab import Lab, until
+from tests.problems.machine_steps import closed_link_to_rack, restart_with
+from tests.problems.packages import write_packages_here
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
-
-WITHOUT_CASE = {
-    "delivery-frames-unavailable",
-    "delivery-package-written-while-off",
-    "delivery-writing-package",
-}
 
 
 def paused_job(lab: Lab) -> tuple[str, Path]:
@@ -122,8 +121,59 @@ def a_frame_is_retouched_while_its_update_renders(lab: Lab) -> Situation:
 @case(kinds.destination_lost)
 def the_record_of_a_delivery_is_lost(lab: Lab) -> Situation:
     job, _ = paused_job(lab)
-    until(lambda: lab.client().job(job).status.durable, lab.client().jobs)
+    wait_until_copied(lab, job)
     lab.stop(DESK)
     shutil.rmtree(Paths.locate(lab.farm.environment(DESK)).deliveries)
     lab.start(DESK)
     return Situation(job, values=_another_folder(lab))
+
+
+@case(kinds.frames_unavailable)
+def the_frames_are_behind_a_link_that_opens_in_three_hours(lab: Lab) -> Situation:
+    shrink_disks(lab)  # tiny frames cross a link at any hour
+    restart_with(lab, RACK, "[site]\npath = 'berlin'")
+    job, _ = paused_job(lab)
+    wait_until_copied(lab, job)
+    _, link = closed_link_to_rack(lab)
+    open_link = restart_with(lab, DESK, f"[site]\npath = 'paris'\n{link}")
+    lab.mesh("resume", job)
+
+    def open_and_write() -> None:
+        open_link()
+        wait_until_written(lab, job)
+
+    return Situation(job, otherwise=open_and_write)
+
+
+def _package(lab: Lab, *options: str) -> tuple[str, str, Path]:
+    """Submit a paused shot with a package. Return the IDs of both, and the package's folder."""
+    folder = lab.farm.new_folder("local") / "film"
+    shot = lab.submit("--paused", "--imf", folder, "--fps", 24, *options, frames="1")
+    return shot, next(job.job for job in lab.client().jobs() if job.part_of == shot), folder
+
+
+@case(kinds.writing_package)
+def a_package_takes_long_to_write(lab: Lab) -> Situation:
+    may_finish = trio.Event()
+    write_packages_here(lab, may_finish.wait)
+    shot, package, _ = _package(lab)
+    lab.mesh("resume", shot)
+
+    def finish() -> None:
+        may_finish.set()
+        wait_until_written(lab, package)
+
+    return Situation(package, otherwise=finish)
+
+
+@case(kinds.package_written_while_off)
+def a_package_is_written_while_the_node_is_off(lab: Lab) -> Situation:
+    write_packages_here(lab)
+    shot, package, folder = _package(lab, "--overwrite")
+    lab.stop(DESK)
+    folder.mkdir(exist_ok=True)
+    (folder / "ASSETMAP.xml").write_text("from a newer job")
+    lab.farm.pass_night()
+    lab.start(DESK)
+    lab.mesh("resume", shot)
+    return Situation(package)

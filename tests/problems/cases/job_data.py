@@ -113,15 +113,18 @@ def only_its_submitter_had_the_scene_and_is_removed(lab: Lab) -> Situation:
 
 @case(kinds.scene_lost)
 def its_submitter_loses_its_cache(lab: Lab) -> Situation:
-    """An update alone is enough for an evicted scene, which tests/system/test_disks.py checks."""
     job = _with_the_racks_cache_lost(lab, submitter=RACK)
+    update = _then_done(lab, job, lambda: lab.mesh(*lab.last_submit, "--update", on=RACK), on=RACK)
+    return Situation(job, seen_on=RACK, otherwise=update)
 
-    def cancel_and_submit() -> None:
-        lab.mesh("cancel", job, on=RACK)
-        lab.mesh(*lab.last_submit, "--update", on=RACK)
-        lab.wait_for_state(lab.client(RACK).jobs()[0].job, JobState.DONE, on=RACK)
 
-    return Situation(job, seen_on=RACK, otherwise=cancel_and_submit)
+@case(kinds.scene_lost)
+def both_machines_that_had_the_scene_lose_their_caches(lab: Lab) -> Situation:
+    """The submitter does not render, so it has no need of its own to look at the scene."""
+    job = _with_the_racks_cache_lost(lab, submitter=DESK)
+    shutil.rmtree(lab.farm.nodes[DESK].home / "blocks")
+    lab.start(DESK)
+    return Situation(job, otherwise=_then_done(lab, job, lambda: lab.mesh(*lab.last_submit, "--update")))
 
 
 def _frames_only_on_desk(lab: Lab) -> str:

@@ -5,17 +5,21 @@ from __future__ import annotations
 import shutil
 import time
 from dataclasses import replace
-from datetime import datetime, timedelta
 from importlib.metadata import EntryPoint
 from pathlib import Path
+from types import SimpleNamespace
 from unittest.mock import patch
+
+import trio
 
 from mesh.engines import registry
 from mesh.engines.contract import Build
 from mesh.engines.sleep import Sleep
 from mesh.model.features import Feature
+from mesh.model.installs import InstallReport, InstallState
 from mesh.model.problems.kinds import job_machines as kinds
 from mesh.node.presence.metadata import NodeMetadata
+from mesh.services.machines.installer import InstallService
 from tests.problems.job_steps import (
     for_good,
     reconfigure,
@@ -25,7 +29,7 @@ from tests.problems.job_steps import (
     wait_for_problem,
 )
 from tests.problems.lab import Lab
-from tests.problems.machine_steps import SETTLE_SECONDS, restart, restart_with
+from tests.problems.machine_steps import SETTLE_SECONDS, closed_link_to_rack, restart, restart_with
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
 
@@ -173,32 +177,63 @@ def its_site_loses_its_power(lab: Lab) -> Situation:
 
 @case(kinds.outside_transfer_hours)
 def the_link_to_its_machine_opens_in_three_hours(lab: Lab) -> Situation:
-    opens = datetime.fromtimestamp(time.time()) + timedelta(hours=3)
-    hours = f"hours = '{opens:%H:%M}-{opens + timedelta(hours=1):%H:%M}'"
     restart_with(lab, RACK, "[site]\npath = 'berlin'")
-    url = next(node.address for node in lab.client(RACK).status().nodes if node.is_me)
-    restart_with(lab, DESK, f"[site]\npath = 'paris'\n[[site.links]]\nurl = '{url}'\n{hours}")
+    _, link = closed_link_to_rack(lab)
+    restart_with(lab, DESK, f"[site]\npath = 'paris'\n{link}")
     job = lab.submit("--site", "berlin")
-    return Situation(job, otherwise=lambda: reconfigure(lab, DESK, (hours, "")))
+    return Situation(job, otherwise=lambda: reconfigure(lab, DESK, (link, link.rpartition("\n")[0])))
 
 
-class OlderBlender(Sleep):
-    """The engine that sleeps, as a Blender of which each machine has another patch release. Nobody can download those."""
+class SleepingBlender(Sleep):
+    """The engine that sleeps, as a Blender of which each machine has the release that its settings name."""
 
     name = "blender"
 
     def builds(self, settings):
-        return (Build(settings["version"]),) if settings else ()
+        return (Build(Path(settings["release"]).read_text()),) if settings else ()
+
+    def installer(self):
+        return SimpleNamespace(mark_used=lambda _releases: None)
+
+
+def _give_blender(lab: Lab, **releases: str) -> None:
+    """Both machines render, and each has a file with its release of Blender."""
+    points = registry._points() | {"blender": EntryPoint("blender", f"{__name__}:SleepingBlender", "")}
+    for_good(lab, patch.object(registry, "_points", lambda: points))
+    registry.engines.cache_clear()
+    for machine, release in releases.items():
+        (lab.folder / machine).write_text(release)
+        table = f"[engines.blender]\nrelease = '{lab.folder / machine}'\n[jobs]"
+        reconfigure(lab, machine, (f"slots = {int(machine == RACK)}", "slots = 1"), ("[jobs]", table))
 
 
 @case(kinds.machines_lack_software)
 def one_of_two_machines_has_another_patch_release(lab: Lab) -> Situation:
-    points = registry._points() | {"blender": EntryPoint("blender", f"{__name__}:OlderBlender", "")}
-    for_good(lab, patch.object(registry, "_points", lambda: points))
-    registry.engines.cache_clear()
-    reconfigure(lab, RACK, ("[jobs]", "[engines.blender]\nversion = '3.6.1'\n[jobs]"))
-    reconfigure(
-        lab, DESK, ("slots = 0", "slots = 1"), ("[jobs]", "[engines.blender]\nversion = '3.6.2'\n[jobs]")
-    )
+    """Nobody can download these releases."""
+    _give_blender(lab, rack="3.6.1", desk="3.6.2")
     job = submit_sleeping(lab, "shot", engine="blender", build="3.6.1")
-    return Situation(job, otherwise=lambda: reconfigure(lab, DESK, ("3.6.2", "3.6.1")))
+    return Situation(job, otherwise=lambda: (lab.folder / DESK).write_text("3.6.1"))
+
+
+def _job_for_a_blender_that_the_rack_lacks(lab: Lab) -> str:
+    """The order to install is real. Only the download is left out, which tests/journeys/test_getting_blender.py covers."""
+
+    async def download(service: InstallService, report: InstallReport, *, fluids: bool) -> InstallReport:
+        await trio.Path(service._settings["release"]).write_text(report.version)
+        return replace(report, state=InstallState.DONE)
+
+    for_good(lab, patch.object(InstallService, "_run_worker", download))
+    _give_blender(lab, rack="4.2.0", desk="4.5.0")
+    return submit_sleeping(lab, "shot", engine="blender", build="4.5.0")
+
+
+@case(kinds.machines_lack_software)
+def an_admin_can_install_the_jobs_blender(lab: Lab) -> Situation:
+    job = _job_for_a_blender_that_the_rack_lacks(lab)
+    assert "install" in [fix.action for fix in status_of(lab, job, on=RACK).machines.fixes]
+    return Situation(job, seen_on=RACK)
+
+
+@case(kinds.machines_lack_software)
+def an_artist_must_ask_an_admin_to_install_the_jobs_blender(lab: Lab) -> Situation:
+    return Situation(_job_for_a_blender_that_the_rack_lacks(lab))

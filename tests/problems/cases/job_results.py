@@ -4,26 +4,26 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from functools import partial
 from unittest.mock import patch
 
 import trio
 
 from mesh.model.previews import CELL_BYTES, ImageStatistics
 from mesh.model.problems.kinds import job_results as kinds
+from mesh.model.stalls import stall_limits
 from mesh.model.status import ENDED, JobState
 from mesh.node.previews.background import ThumbnailQueue
 from mesh.sched.events import ReportThumbnail
 from mesh.sched.notifications import ResultKnown
 from mesh.wire.ledger import ThumbnailFact
+from tests.problems.job_steps import for_good
 from tests.problems.lab import Lab, until
+from tests.problems.machine_steps import restart
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
 from tools.harness.ports import free_port
-from tools.harness.processes import LOOPBACK, start_node, wait_for_members
-
-WITHOUT_CASE = {
-    "job-frame-stalled",
-}
+from tools.harness.processes import wait_for_members
 
 
 @case(kinds.frames_failed)
@@ -41,17 +41,11 @@ _BLACK = ImageStatistics(bytes(CELL_BYTES), 0, 0)
 
 def _add_renderer(lab: Lab) -> None:
     """Start `FAULTY`, with the settings of `RACK`."""
-    lab.is_spent = True
     home, rack = lab.farm.root / FAULTY, lab.farm.nodes[RACK]
     home.mkdir()
     settings = re.sub(r'listen = "\d+"', f'listen = "{free_port()}"', (rack.home / "mesh.toml").read_text())
     (home / "mesh.toml").write_text(settings)
-    code = lab.client(RACK).invite(1, 1.0)
-    node = lab.farm.nodes[FAULTY] = start_node(
-        FAULTY, home, *LOOPBACK, code=code, environment=rack.environment
-    )
-    lab._stack.callback(node.end)
-    lab.farm.clients[FAULTY] = node.connect()
+    node = lab.add(FAULTY, code=lab.client(RACK).invite(1, 1.0), environment=rack.environment)
     wait_for_members(node, len(lab.farm.nodes))
     lab.farm.wait_for_renderer()
 
@@ -84,8 +78,7 @@ def a_frame_fails_on_two_machines(lab: Lab) -> Situation:
     for machine in (RACK, DESK):
         settings = lab.farm.nodes[machine].home / "mesh.toml"
         settings.write_text(settings.read_text().replace("attempts = 1", "attempts = 2"))
-        lab.stop(machine)
-        lab.start(machine)
+        restart(lab, machine)
     _add_renderer(lab)
     lab.break_frames(2)
     job = lab.submit()
@@ -104,7 +97,7 @@ def _measure_frames(lab: Lab, is_black: Callable[[str, int], bool]) -> None:
             fact = ThumbnailFact(number, frame.epoch, frame.version, news.result.pixels, statistics)
             trio.lowlevel.current_trio_token().run_sync_soon(node.feed, ReportThumbnail(news.job, fact))
 
-    lab._stack.enter_context(patch.object(ThumbnailQueue, "hear", hear))
+    lab.keep(patch.object(ThumbnailQueue, "hear", hear))
 
 
 @case(kinds.frames_flagged)
@@ -145,3 +138,16 @@ def the_job_before_is_rendered_again(lab: Lab) -> Situation:
 def the_job_before_is_outdated(lab: Lab) -> Situation:
     *_, grade = _rendered_chain(lab, 3)
     return Situation(grade, otherwise=lambda: lab.mesh("resubmit", grade))
+
+
+@case(kinds.frame_stalled)
+def a_frame_shows_no_progress(lab: Lab) -> Situation:
+    """The half hour until the notice is cut to some seconds, because the nodes would tick through all of it."""
+    for_good(lab, patch("mesh.sched.state.stalls.stall_limits", partial(_limits_with_notice, 10.0)))
+    lab.break_frames(1)
+    job = lab.submit(frames="1", hangs=True)
+    return Situation(job, otherwise=lambda: lab.mesh("cancel", job))
+
+
+def _limits_with_notice(notice: float, stall: float, timeout: float, longest: float, *_settings: float):
+    return stall_limits(stall, timeout, longest, notice)

@@ -35,7 +35,6 @@ from tests.problems.machine_steps import (
     kill,
     restart,
     restart_with,
-    start_another,
 )
 from tests.problems.registry import Situation, case
 from tests.support.one_process.disks import small_disks
@@ -63,7 +62,7 @@ def a_machine_stays_off_after_a_power_cut(lab: Lab) -> Situation:
 def a_machine_joins_again_with_a_new_identity(lab: Lab) -> Situation:
     desk = id_of(lab, DESK)
     kill(lab, DESK)
-    start_another(lab, DESK, "reinstalled", code=lab.client(RACK).invite(1, 1.0))
+    lab.start_namesake(DESK, "reinstalled", code=lab.client(RACK).invite(1, 1.0))
     return Situation(desk, seen_on=RACK)
 
 
@@ -74,7 +73,7 @@ def a_data_folder_is_copied(lab: Lab) -> Situation:
     shutil.copytree(lab.farm.nodes[DESK].home, lab.farm.root / "copy")
     lab.start(DESK)
     time.sleep(1)
-    copy = start_another(lab, DESK, "copy")
+    copy = lab.start_namesake(DESK, "copy")
 
     def keep_the_original() -> None:
         copy.end()

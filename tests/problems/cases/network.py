@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import time
 from dataclasses import replace
-from datetime import datetime, timedelta
 from unittest.mock import patch
 
 from mesh.model.ids import NodeId
@@ -15,7 +14,14 @@ from mesh.node.presence.metadata import NodeMetadata
 from mesh.sites.diagnosis import Diagnosis, FailureCause
 from mesh.sites.events import NOWHERE
 from tests.problems.lab import Lab
-from tests.problems.machine_steps import SETTLE_SECONDS, during, id_of, kill, restart_with, start_another
+from tests.problems.machine_steps import (
+    SETTLE_SECONDS,
+    closed_link_to_rack,
+    during,
+    id_of,
+    kill,
+    restart_with,
+)
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
 
@@ -66,14 +72,11 @@ def a_new_machine_has_created_a_mesh_of_its_own(lab: Lab) -> Situation:
         await look(monitor)
 
     silence = during(lab, patch.object(NetworkMonitor, "look", hearing))
-    solo = lab.farm.nodes["solo"] = start_another(lab, "solo", "solo", "--create")
-    lab.farm.clients["solo"] = solo.connect()
+    lab.add("solo", "--create")
     return Situation("", seen_on="solo", otherwise=silence)
 
 
 @case(kinds.link_closed)
 def a_link_opens_in_three_hours(lab: Lab) -> Situation:
-    opens = datetime.fromtimestamp(time.time()) + timedelta(hours=3)
-    url = next(node.address for node in lab.client(RACK).status().nodes if node.is_me)
-    link = f"[[site.links]]\nurl = '{url}'\nhours = '{opens:%H:%M}-{opens + timedelta(hours=1):%H:%M}'"
+    url, link = closed_link_to_rack(lab)
     return Situation(url, otherwise=restart_with(lab, DESK, link))

@@ -11,7 +11,7 @@ from mesh.api.client.base import BaseClient
 from mesh.api.convert import to_json
 from mesh.api.errors import from_node
 from mesh.model.problems.kinds import reported as kinds
-from tests.problems.cases import job_controls, job_results, remote_deliveries
+from tests.problems.cases import job_controls, job_results, machines, remote_deliveries
 from tests.problems.job_steps import for_good
 from tests.problems.lab import Lab
 from tests.problems.machine_steps import kill
@@ -77,4 +77,13 @@ def an_older_node_reports_that_it_is_alone(lab: Lab) -> Situation:
     return _from_older_node(lab, Situation("", otherwise=lambda: lab.start(RACK)))
 
 
-WITHOUT_CASE = {"reported-ban", "reported-key-trouble"}
+@case(kinds.ban)
+def an_older_node_reports_a_ban(lab: Lab) -> Situation:
+    situation = machines.two_auditors_have_found_a_result_incorrect.provoke(lab)
+    (job,) = lab.client().jobs()
+    return _from_older_node(lab, replace(situation, otherwise=lambda: lab.mesh("include", job.job, RACK)))
+
+
+@case(kinds.key_trouble)
+def an_older_node_reports_that_its_key_is_readable(lab: Lab) -> Situation:
+    return _from_older_node(lab, machines.other_users_can_read_a_key.provoke(lab))

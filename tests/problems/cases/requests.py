@@ -4,24 +4,27 @@ from __future__ import annotations
 
 import random
 import shutil
+import time
 from collections.abc import Callable
 from pathlib import Path
 from unittest.mock import patch
 
 from mesh.jobs.planning.planner import Planner
+from mesh.model.problems.kinds import drives as drive_kinds
 from mesh.model.problems.kinds import requests as kinds
 from tests.problems.cases.deliveries import paused_job, wait_until_written
 from tests.problems.drives import begin, new_drive, shrink_disk
+from tests.problems.job_steps import wait_for_problem
 from tests.problems.lab import Lab, until
 from tests.problems.registry import Situation, case
 from tests.problems.watcher import JOB_FILE, watch
 from tests.week.painter import HEIGHT, WIDTH
 
 
-def request(lab: Lab, *options: object) -> tuple[str, Path]:
+def request(lab: Lab, *options: object, scene: Path | None = None) -> tuple[str, Path]:
     """Submit a shot whose scene does not exist yet, and return its ID and that file."""
     folder = lab.farm.new_folder("local")
-    scene, output = folder / "scene.txt", lab.folder / "out" / folder.name
+    scene, output = scene or folder / "scene.txt", lab.folder / "out" / folder.name
     template = ("--engine", "command", "--template", "paint", "--resolution", f"{WIDTH}x{HEIGHT}")
     shot = ("--name", folder.name, "--frames", "1", "-o", output, "--deliver", "--wait-for-files")
     lab.mesh("submit", scene, *template, *shot, *options)
@@ -61,6 +64,7 @@ def a_scene_takes_long_to_inspect(lab: Lab) -> Situation:
 
     lab.keep(patch.object(Planner, "place", slowly))
     scene.write_text("1")
+    time.sleep(90)  # its drive answers, so this is no hang
     return Situation(job, otherwise=lambda: gate.insert(0, True))
 
 
@@ -166,3 +170,19 @@ def the_drive_of_a_request_is_unplugged(lab: Lab) -> Situation:
 def the_drive_of_a_request_is_swapped(lab: Lab) -> Situation:
     job, swap_back = request_for_troubled_drive(lab, is_swapped=True)
     return Situation(job, otherwise=swap_back)
+
+
+@case(kinds.drive_silent)
+def the_drive_of_a_requests_scene_hangs(lab: Lab) -> Situation:
+    drive = new_drive(lab)
+    scene = drive.mount / "scene.txt"
+    job, _ = request(lab, "-o", lab.folder / "frames", scene=scene)
+    scene.write_text("1")
+    recover = begin(lab, drive.troubled("hangs"))
+    wait_for_problem(lab, str(drive.mount), drive_kinds.silent.name)
+
+    def recover_and_render() -> None:
+        recover()
+        wait_until_written(lab, job)
+
+    return Situation(job, otherwise=recover_and_render)

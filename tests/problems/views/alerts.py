@@ -1,7 +1,9 @@
 """The alerts that stay open: a job that has stopped and needs a person, a lost machine or site, and a disk that is nearly full."""
 
+import re
+
 from mesh.model.alerts import AlertEvent
-from mesh.model.problems.kinds import job_controls, machines, network
+from mesh.model.problems.kinds import job_controls, job_dependencies, machines, network
 from mesh.model.problems.problem import SubjectKind, Topic
 from mesh.model.status import JobState
 from tests.problems.lab import until
@@ -16,8 +18,8 @@ _EVENTS = {
 
 
 def _is_open(lab, machine, problem, event):
-    """An alert is for every machine, so it lacks the findings that follow the first sentence."""
-    words = without_amounts(problem.sentence.partition(". ")[0])
+    """An alert is for every machine and keeps its text, so only the first clause must agree, and not the details."""
+    words = without_amounts(re.split("[.:] ", problem.sentence)[0])
     return any(
         alert.event == event
         and not alert.resolved
@@ -28,6 +30,8 @@ def _is_open(lab, machine, problem, event):
 
 
 def _event(problem):
+    if problem.kind == job_dependencies.after_unknown.name:
+        return None  # the alert comes from the submitter, which knows the job before
     is_wait = problem.subject.kind == SubjectKind.JOB and problem.topic == Topic.WAITING
     return AlertEvent.JOB_STALLED if is_wait else _EVENTS.get(problem.kind)
 

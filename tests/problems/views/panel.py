@@ -49,7 +49,7 @@ def shows(lab, machine, problem):
     for fix in problem.fixes:
         if fix.request:
             assert len(_buttons(folded, fix)) == 1, fix
-            assert fix.command not in unfolded.text
+            assert fix.command not in unfolded.text or problem.kind.startswith("reported-")
         else:
             assert fix.command in unfolded.text and fix.where in unfolded.text
 

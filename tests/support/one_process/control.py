@@ -32,11 +32,14 @@ from tests.support.one_process.commands import ProcessState
 
 _REQUEST_SECONDS = 0.001
 """Without this, two requests in a row would have the same time."""
+_open: set[_Socket | _Reader] = set()
+"""A node that is stopped in the middle of a request leaves its client to the end of its process."""
 
 
 class _Reader(io.RawIOBase):
     def __init__(self, connection: _Socket) -> None:
         self._connection, self._socket = connection, connection.socket.dup()
+        _open.add(self)
 
     def readable(self) -> bool:
         return True
@@ -45,6 +48,7 @@ class _Reader(io.RawIOBase):
         return self._connection.call(self._socket.recv_into, buffer)
 
     def close(self) -> None:
+        _open.discard(self)
         self._socket.close()
         super().close()
 
@@ -55,6 +59,7 @@ class _Socket:
     def __init__(self, folder: Path, timeout: float) -> None:
         self.socket = trio.socket.from_stdlib_socket(connected(folder, timeout))
         self._timeout = timeout
+        _open.add(self)
 
     def settimeout(self, timeout: float) -> None:
         self._timeout = timeout
@@ -76,6 +81,7 @@ class _Socket:
         return io.BufferedReader(_Reader(self))
 
     def close(self) -> None:
+        _open.discard(self)
         self.socket.close()
 
 
@@ -135,4 +141,8 @@ def replaced() -> Iterator[None]:
         patch("mesh.api.client.base.BaseClient._get", _get),
         patch("mesh.daemon.service_list.serve_control", _serve),
     ):
-        yield
+        try:
+            yield
+        finally:
+            for connection in list(_open):
+                connection.close()
