@@ -3,15 +3,24 @@
 from __future__ import annotations
 
 import re
+from collections.abc import Iterator, Sequence
 from dataclasses import fields, is_dataclass, replace
 from typing import Any, TypeVar, cast
 
-from mesh.api.older_machines import machine_problems
 from mesh.model.delivery import DeliveryState
-from mesh.model.problems.kinds import job_controls, job_results, reported
-from mesh.model.problems.problem import FARM, Problem, Topic, message_of
+from mesh.model.problems.kinds import job_controls, job_results, machines, network, reported
+from mesh.model.problems.problem import FARM, Problem, ProblemSubject, SubjectKind, Topic, message_of
 from mesh.model.requests import BlockerKind
-from mesh.model.status import EventStatus, JobState, JobStatus, MeshStatus
+from mesh.model.site_status import site_words
+from mesh.model.status import (
+    NO_DISK_SPACE,
+    EventStatus,
+    JobState,
+    JobStatus,
+    MeshStatus,
+    NodeState,
+    NodeStatus,
+)
 from mesh.model.status_problems import problem_of, ref_of, with_problem, without_obsolete_problems
 
 T = TypeVar("T")
@@ -46,6 +55,29 @@ def failure_reason(event: EventStatus) -> str:
 
 def farm_problems(alone: str) -> tuple[Problem, ...]:
     return (reported.alone(FARM, message=alone),) if alone else ()
+
+
+def machine_problems(nodes: Sequence[NodeStatus]) -> Iterator[Problem]:
+    may_manage = any(node.is_me and node.role == "admin" for node in nodes)
+    unreachable: dict[str, list[str]] = {}
+    for node in nodes:
+        machine = ProblemSubject(SubjectKind.MACHINE, node.node, node.name)
+        yield from (reported.ban(machine, message=message) for message in node.distrusted)
+        if node.key_trouble:
+            yield reported.key_trouble(machine, message=node.key_trouble)
+        if node.preparing == NO_DISK_SPACE:
+            yield machines.disk_full(machine)
+        if node.pool:
+            continue
+        if node.out_of_reach:
+            unreachable.setdefault(node.site, []).append(node.name)
+        elif node.state is NodeState.DEAD and node.offline:
+            yield machines.not_back(machine, "", finding="", may_manage=may_manage)
+        elif node.state is NodeState.DEAD:
+            yield machines.lost(machine, "", finding="")
+    for site, names in sorted(unreachable.items()):
+        subject = ProblemSubject(SubjectKind.SITE, site, f"The site {site_words(site)}")
+        yield network.site_unreachable(subject, machines=tuple(sorted(names)))
 
 
 def job_with_problems(job: JobStatus) -> JobStatus:

@@ -2,7 +2,7 @@
 
 import pytest
 
-from mesh.api.older_machines import machine_problems
+from mesh.api.older_nodes import machine_problems
 from mesh.model.status import NO_DISK_SPACE, NodeState
 from tests.support.statuses import node_status
 
