@@ -251,6 +251,10 @@ def test_a_job_whose_renderer_was_upgraded_says_how_it_is_rendered_anew() -> Non
     assert sentence(bench, job).startswith("the renderer has changed since it was submitted")
     assert sentence(bench, job).endswith(f"render it again with: mesh resubmit {short(job)}")
     bench.tell(PeerUp(replace(FIT, node=B, engines=())))
+    assert sentence(bench, job).startswith("the renderer has changed"), (
+        "a peer that only submits does not count"
+    )
+    bench.tell(PeerUp(replace(FIT, node=B, engines=(replace(LATER, name="other"),))))
     assert f"1 lacks {ENGINE.name} {ENGINE.build}" in sentence(bench, job)
     assert sentence(bench, job).endswith(f"mesh resubmit {short(job)}; or start a machine that can render it")
 

@@ -582,7 +582,7 @@ def test_a_shot_behind_a_cancelled_request_names_the_command_that_starts_it(film
 
 def test_updates_that_hang_on_one_drive_leave_those_on_another_free(film, monkeypatch):
     monkeypatch.setattr(runner, "_MAX_UPDATES", 1)
-    monkeypatch.setattr(runner, "current_mount", lambda path, *_: "/server" if "hall" in path else "/disk")
+    monkeypatch.setattr(runner, "drives_of", lambda one: ["/server" if one.name == "hall" else "/disk"])
     film.farm.set_rendering(False)
     gate = Gate(monkeypatch, RequestAttempt, "run", "hall")
     send(film, "command", "yard", update=True)
