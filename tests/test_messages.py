@@ -45,7 +45,7 @@ _JOB_COMMAND = re.compile(
     r"\bmesh (?:cancel|collect|delete|edit|exclude|include|logs|pause|rerender|resubmit|resume|retry|show) \$?\{"
 )
 
-ADAPTERS = {"api/older_nodes.py", "api/older_machines.py", "addon/render_mesh/older_nodes.py"}
+ADAPTERS = {"api/older_nodes.py", "addon/render_mesh/older_nodes.py"}
 OTHER_PROGRAMS = {
     "config/toml_file.py": 1,
     "engines/blender/inside/appearance.py": 1,
