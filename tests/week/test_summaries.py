@@ -20,7 +20,7 @@ from tests.week.farm import virtual_farm
 from tests.week.film import Film
 from tests.week.film_rules import settle
 from tests.week.film_steps import SHOTS, edit, left_to_do, run, submit
-from tests.week.model import DESK
+from tests.week.model import DESK, RACK
 from tests.week.waiting import until
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
@@ -62,6 +62,12 @@ def start(film, names, *flags):
         lambda: all(f"{name}: " in command.output() for name in names) and "waiting: " in command.output(),
     )
     return command
+
+
+def drain(film):
+    """The summary reports that the rack is drained only once the desk has heard of it."""
+    film.farm.set_rendering(False)
+    until(film, lambda: any(node.name == RACK and node.hold for node in film.client(DESK).status().nodes))
 
 
 def frames_of(film, *names):
@@ -156,11 +162,12 @@ def test_a_shot_under_a_new_name_gets_its_files_with_the_proposed_name(film):
 
 
 def test_jobs_that_are_left_on_the_farm_can_be_fetched(film):
-    film.farm.set_rendering(False)
+    drain(film)
     code, output = submit(film, ["hall", "van"], "--detach")
     assert (code, "queued" in output) == (0, False), output
     film.farm.set_rendering(True)
-    assert follow_advice(film, output) == ["machine", "collect", "collect"]
+    assert "run on an admin node: mesh machine resume" in output
+    assert follow_advice(film, output) == ["collect", "collect"]
     assert frames_of(film, "hall", "van") == film.files().keys()
 
 
@@ -239,7 +246,7 @@ def test_an_interrupted_request_can_be_continued_or_cancelled(film, monkeypatch,
     def interrupt(*_):
         raise KeyboardInterrupt
 
-    film.farm.set_rendering(False)
+    drain(film)
     with monkeypatch.context() as patch:
         patch.setattr("mesh.cli.following.follow._Run.serve", interrupt)
         patch.setattr("mesh.cli.following.brief_progress.BriefProgress.update", interrupt)
@@ -251,9 +258,8 @@ def test_an_interrupted_request_can_be_continued_or_cancelled(film, monkeypatch,
         assert {job.verdict for job in settle(film)} == {"cancelled"}
     else:
         film.farm.set_rendering(True)
-        assert follow_advice(film, output, leaving_out="cancel") == (
-            ["jobs"] if flags else ["machine", "collect", "collect"]
-        )
+        assert "run on an admin node: mesh machine resume" in output
+        assert follow_advice(film, output, leaving_out="cancel") == ([] if flags else ["collect", "collect"])
         settle(film)
         assert frames_of(film, "hall", "van") == film.files().keys()
 
