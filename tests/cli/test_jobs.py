@@ -218,6 +218,7 @@ def test_older_versions_are_folded_away_and_verdicts_can_be_chosen(mesh: Mesh, n
 
     assert (names(), names("--all")) == (["new", "comp", "away"], ["new", "comp", "old", "away"])
     assert names("--state", "outdated,replaced") == ["comp", "old"]
+    assert names("--state", "delivered") == names("--state", "current") == ["new", "away"]
     listed = mesh("jobs", "--all").out
     assert ("no longer matters" in listed, "the machine that submitted it is off" in listed) == (False, True)
     rows = json.loads(mesh("jobs", "--json").out)
