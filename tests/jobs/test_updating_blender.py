@@ -90,3 +90,8 @@ def test_a_press_with_an_empty_frames_field_states_the_whole_shot(frames, is_pre
         mistakes.tell()
 
         assert shot_request(jobs[0]).is_whole == is_whole
+
+
+def test_some_frames_of_a_scene_that_is_longer_than_any_job_can_be_updated():
+    save_shot(frames=[0, 1_048_574, 1])
+    assert [update_shot(frames="2").frames for _ in range(2)] == ["2", ""]

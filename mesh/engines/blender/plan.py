@@ -54,7 +54,7 @@ from mesh.engines.ocio_copy import ColorConfig
 from mesh.engines.scene_movie import MovieExport
 from mesh.engines.support.job_names import default_job_name
 from mesh.errors import MeshError
-from mesh.model.frames import format_frames
+from mesh.model.frames import MAX_FRAMES, format_frames
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import is_inside, project_of
@@ -404,4 +404,6 @@ def _implied_options(facts: Any) -> dict[str, str]:
     scenes = facts["scenes"]
     scene = scenes[0] if len(scenes) == 1 else facts.get("open_scene")
     first, last, step = facts["frames"]
-    return {"frames": format_frames(range(first, last + 1, step))} | ({"scene": scene} if scene else {})
+    frames = range(first, last + 1, step)
+    implied = {"scene": scene, "frames": format_frames(frames) if len(frames) <= MAX_FRAMES else ""}
+    return {flag: value for flag, value in implied.items() if value}

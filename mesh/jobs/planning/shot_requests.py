@@ -16,6 +16,7 @@ from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
 from mesh.jobs.results.versions import with_versions
+from mesh.jobs.shots.facts import frames_in
 from mesh.jobs.shots.history import ShotHistory, Version
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.job_spec import JobSpec
@@ -148,7 +149,9 @@ def within_its_shot(job: PlannedJob, loader: ShotLoader) -> PlannedJob:
     if prepared is None or states_whole_shot(scene) or not isinstance(engine, DependsOnFrames):
         return job
     history, plan = history_of_planned(job, loader), prepared.plan
-    fitted = engine.for_frames(plan.options, sorted({*history.frames, *scene.frames}))
+    # Frames that were cut from the scene no longer precede the others, although the shot may still have them.
+    kept = set(history.frames).intersection(frames_in(plan.implied_options.get("frames", "")))
+    fitted = engine.for_frames(plan.options, sorted({*scene.frames, *kept}))
     asking = [take for take in history.standing if take.recipe and set(take.asked_frames) & set(scene.frames)]
     take = asking[-1] if asking else history.newest_job
     if fitted == plan.options or take is None or take.recipe is None:
