@@ -126,7 +126,7 @@ class NodeService:
         self.machines = MachineService(node)
         self.monitoring = NodeMonitoring(node, self.find_node, self.status)
         self.administration = Administration(node)
-        self.requests = RequestService(node, folder, NodeJobs(node, self._steering, self.deliveries.describe))
+        self.requests = RequestService(node, folder, NodeJobs(node, self._steering, self.deliveries))
         self.deliveries.requested_ns = self.requests.requested_ns
         self.monitoring.checkups.folders = lambda: [
             *self.deliveries.folders(),

@@ -120,12 +120,20 @@ class ShotHistory:
         return tuple(frame for frame in self.frames if current is None or self.holder(frame) is not current)
 
     def newer(self, job: str) -> Take | None:
-        """The standing take that follows a job. A job that was abandoned last is followed by `newest`, which is older."""
-        ids = [take.id for take in self.takes]
-        if job not in ids or (self.newest and self.newest.id == job):
+        """The next standing job on the farm. A job that was abandoned last is followed by the newest, which is older."""
+        listed = [take for take in self.takes if take.status and not take.is_request]
+        standing = [take for take in listed if take in self.standing] or listed[-1:]
+        if not standing or standing[-1].id == job or job not in self._version_of:
             return None
-        later = self.takes[ids.index(job) + 1 :]
-        return next((take for take in later if take in self.standing), self.newest)
+        return next((take for take in self._after(job) if take in standing), standing[-1])
+
+    def replacement(self, job: str) -> Take | None:
+        """The newest job on the farm, if it comes after this job or request. An earlier one has only the old frames."""
+        later = [take for take in self._after(job) if take.status and not take.is_request]
+        return _last([take for take in later if take in self.standing])
+
+    def _after(self, job: str) -> Sequence[Take]:
+        return next((self.takes[at + 1 :] for at, take in enumerate(self.takes) if take.id == job), ())
 
     def source(self, version: Version, frame: int) -> FrameOrigin:
         jobs = (take for take in reversed(version.takes) if not take.is_request and frame in take.frames)

@@ -8,6 +8,7 @@ from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import suppress
+from dataclasses import replace
 from functools import cache
 from itertools import takewhile
 from pathlib import Path
@@ -93,6 +94,13 @@ class ShotLoader:
                 if take.id == job:
                     return self.at(address.name, take.folder, take.stem)
         return None
+
+    def of_takes(self, address: ShotAddress, takes: Sequence[Take]) -> ShotHistory:
+        """For a caller that knows where its jobs write, which may also be movies. Other jobs count only if they hold files."""
+        holders = {file.job for take in takes for file in self._files_of(take.folder, take.stem)}
+        others = self._takes_by_shot(address.name, holders.difference(take.id for take in takes))
+        own = (replace(take, recipe=self._records.recipe(take.id)) for take in takes)
+        return self._history(address, [*own, *others.get(address, ())])
 
     def named(self, name: str) -> list[ShotHistory]:
         """The shots of this name, with all their versions. There is one for each destination."""
@@ -207,6 +215,17 @@ class ShotLoader:
                 receipt, replaced = found
                 files.append(WrittenFile(receipt.frame, folder, name, receipt.job, receipt.unix_ms, replaced))
         return files
+
+
+def history_of_request(request: JobStatus, others: Iterable[JobStatus]) -> ShotHistory:
+    """The shot of a request, made of those `others` that belong to it. It reads nothing, so the times decide the order."""
+    takes = [
+        Take(job.job, *_split(job.destination), status=job) for job in others if job.name == request.name
+    ]
+    own = _take_of_request(request, takes)
+    address = ShotAddress.of(request.name, own.folder, own.stem)
+    alike = (take for take in takes if ShotAddress.of(request.name, take.folder, take.stem) == address)
+    return history_of(ShotRecords(address, (own, *alike)))
 
 
 def _renders_frames(recipe: JobRecipe) -> bool:

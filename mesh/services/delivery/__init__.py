@@ -19,6 +19,7 @@
     forgotten.py  the same for jobs that a restored data folder knows only from the farm
     lost_destinations.py ends the deliveries of such jobs, and explains why
     verdicts.py   traces the inputs of this machine's jobs, and publishes what it finds
+    versions.py   asks the shots' histories how those jobs follow each other
     place.py      the destination on the disk: its file names, its mount and its work folder
     sharing.py    invites rendering nodes to write to a destination on a shared volume
     direct.py     their side: writes the frames that this node renders

@@ -142,6 +142,11 @@ class Deliveries:
             overwritten=format_frames(deliverer.record.overwritten()),
         )
 
+    def replacement(self, job: JobId) -> JobId | None:
+        """See `ShotHistory.replacement`."""
+        in_shot = self.verdicts.versions.of(job)
+        return in_shot.replacement if in_shot else None
+
     def folders(self) -> list[Path]:
         return [Path(deliverer.record.place.real_folder) for deliverer in self._deliverers.values()]
 
@@ -343,8 +348,7 @@ class Deliveries:
             with trio.move_on_after(DISK_SECONDS):
                 await deliverer.try_to_check_owners()
         deliverer.report()
-        self.verdicts.publish()
-        self._host.revision.bump()
+        await self.verdicts.review()
         await deliverer.try_to_save()
         await self._successions.carry_over(job)  # the client asks next who writes the successor's frames
 
@@ -439,8 +443,7 @@ class Deliveries:
                     deliverer.change(replace(deliverer.record, displaced=displaced))
         for one in (deliverer, *rivals):
             one.report()
-        self.verdicts.publish()
-        self._host.revision.bump()
+        await self.verdicts.review()
         for one in (deliverer, *rivals):
             await one.try_to_save()
 

@@ -3,13 +3,11 @@
 from __future__ import annotations
 
 import math
-import os
 from collections import defaultdict
 from collections.abc import Callable, Collection, Iterable, Mapping
 from contextlib import suppress
 from dataclasses import replace
 from functools import partial
-from itertools import pairwise
 
 import trio
 
@@ -21,7 +19,6 @@ from mesh.jobs.results.on_disk import compared_scene_changes, files_on_disk
 from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.resaves import Resaves
-from mesh.jobs.results.shots import shot_address
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
 from mesh.sched.events import EditJobRegister
@@ -29,6 +26,7 @@ from mesh.sched.ledger.submitter_report import Cause, SubmitterFindings
 from mesh.services.delivery.deliverer import Deliverer
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
+from mesh.services.delivery.versions import ShotVersions
 from mesh.wire.jobs import EditName
 
 _REST = 10
@@ -41,6 +39,7 @@ class VerdictTracker:
         self, host: DeliveryHost, records: Callable[[], Records], deliverers: Mapping[JobId, Deliverer]
     ) -> None:
         self._host, self._views, self._records, self._deliverers = host, host.views, records, deliverers
+        self.versions = ShotVersions(host, records, deliverers)
         own = (job for job in self._views.jobs() if self._views.submitter(job) == host.me)
         self._traces: dict[JobId, Trace | None] = dict.fromkeys(own)
         """This machine's jobs. Until one is traced, what was published of it stands."""
@@ -179,6 +178,8 @@ class VerdictTracker:
             if len(absent := self._views.absent_files(job)) > (known := self._absences.get(job, 0)):
                 self._absences[job] = len(absent)
                 nursery.start_soon(self._add_absent, job, list(absent)[known:])
+        if self.versions.is_due():
+            nursery.start_soon(self.review)
         self.publish()
         if self._due and now >= self._rest_until:
             for on_share in (False, True):
@@ -217,8 +218,13 @@ class VerdictTracker:
 
     # --- publishing -----------------------------------------------------------------------------------
 
+    async def review(self) -> None:
+        """Like `publish`, for a caller that may have changed the history of a shot."""
+        await self.versions.review()
+        self.publish()
+        self._host.revision.bump()
+
     def publish(self) -> None:
-        newer = self._newer_versions()
         for job, found in list(self._traces.items()):
             if self._views.manifest(job) is None:
                 if job not in self._due and found is not None:
@@ -228,7 +234,8 @@ class VerdictTracker:
             old, deliverer = self._views.findings(job), self._deliverers.get(job)
             cause, name = (old.cause, old.name) if found is None else self._cause(job, found)
             has_lost = bool(deliverer.record.overwritten()) if deliverer else old.lost_files
-            new = SubmitterFindings(has_lost, newer.get(job), cause, name)
+            in_shot = self.versions.of(job)
+            new = SubmitterFindings(has_lost, in_shot.newer if in_shot else old.newer, cause, name)
             if new != old:
                 self._host.feed(
                     EditJobRegister(job, EditName.VERDICT, number=int(new.lost_files), words=new.words)
@@ -256,30 +263,3 @@ class VerdictTracker:
     def _name(self, job: str) -> str:
         manifest = self._views.manifest(JobId(bytes.fromhex(job)))
         return manifest.name if manifest else self._names.get(job, "another job")
-
-    def _newer_versions(self) -> dict[JobId, JobId]:
-        """Map each version of a shot to the next. One that has taken its files back comes after those that it took them from.
-
-        One that was cancelled before it wrote anything comes first.
-        """
-        shots: dict[tuple[str, ...], list[JobId]] = defaultdict(list)
-        for job, deliverer in self._deliverers.items():
-            if (
-                job in self._traces
-                and (manifest := self._views.manifest(job))
-                and not self._views.is_unlisted(job)
-            ):
-                place = deliverer.record.place
-                address = shot_address(manifest.name, os.path.join(place.real_folder, place.stem))
-                shots[manifest.submitter, *address].append(job)
-        versions = (sorted(jobs, key=partial(self._age, set(jobs))) for jobs in shots.values() if jobs[1:])
-        return {old: new for jobs in versions for old, new in pairwise(jobs)}
-
-    def _age(self, versions: set[JobId], job: JobId) -> tuple[bool, bool, int]:
-        manifest, record = self._views.manifest(job), self._deliverers[job].record
-        is_abandoned = self._views.cancelled(job) and not (record.written or record.ceded_to)
-        return (
-            not is_abandoned,
-            versions.isdisjoint(record.ceded_to),
-            manifest.submitted_ms if manifest else 0,
-        )

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
 
@@ -17,14 +16,15 @@ from mesh.node.errors import JobHasEnded
 from mesh.node.runtime import Node
 from mesh.node.status.report import job_status
 from mesh.sched.events import ReportWarning
+from mesh.services.delivery.service import Deliveries
 from mesh.services.jobs import actions
 from mesh.services.jobs.steering import Steering
 
 
 class NodeJobs:
-    def __init__(self, node: Node, steering: Steering, describe: Callable[[JobStatus], JobStatus]) -> None:
-        """`describe` adds what this machine knows about a job's delivery."""
-        self._node, self._steering, self._describe = node, steering, describe
+    def __init__(self, node: Node, steering: Steering, deliveries: Deliveries) -> None:
+        self._node, self._steering = node, steering
+        self._describe, self.replacement = deliveries.describe, deliveries.replacement
 
     def status(self, job: JobId) -> JobStatus | None:
         view = self._node.jobs.job(job)

@@ -5,7 +5,8 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable, Iterator, Mapping
 
-from mesh.jobs.results.shots import shot_address
+from mesh.jobs.shots.history import ShotHistory
+from mesh.jobs.shots.loading import history_of_request
 from mesh.model.blockers import Blocker, BlockerCause
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
@@ -18,7 +19,7 @@ from mesh.services.requests.host import Jobs
 from mesh.services.requests.lifecycle import Block, Fail
 from mesh.services.requests.problems import waiting_problem
 from mesh.services.requests.request import Request
-from mesh.services.requests.views import destination_of, job_state
+from mesh.services.requests.views import job_state, job_status
 
 FULL_ID = re.compile("[0-9a-f]{64}")
 _STOPPED = {JobState.CANCELLED: BlockerCause.CANCELLED_JOB, JobState.FAILED: BlockerCause.FAILED_JOB}
@@ -35,7 +36,7 @@ class Dependencies:
             return self._earlier_press(request)
         unfinished: list[Blocker] = []
         for awaited in request.after:
-            for found in map(self._newest, self._writers([awaited])):
+            for found in map(self._standing_for, self._writers([awaited])):
                 if found is None:
                     if awaited not in request.satisfied:
                         return _after_deletion(request)
@@ -53,7 +54,7 @@ class Dependencies:
         """Return what to add to `Request.satisfied`."""
 
         def has_written(awaited: JobId) -> bool:
-            writers = map(self._newest, self._writers([awaited]))
+            writers = map(self._standing_for, self._writers([awaited]))
             return all(isinstance(job, JobStatus) and job.verdict is Verdict.CURRENT for job in writers)
 
         return tuple(job for job in request.after if job not in request.satisfied and has_written(job))
@@ -64,7 +65,7 @@ class Dependencies:
         for text in after:
             if not FULL_ID.fullmatch(text):
                 jobs.append(text)
-            elif isinstance(found := self._newest(self.target(JobId(bytes.fromhex(text)))), JobStatus):
+            elif isinstance(found := self._standing_for(self.target(JobId(bytes.fromhex(text)))), JobStatus):
                 jobs.append(found.job)
             elif found is not None and found.is_open:
                 jobs.append(found.job.hex())
@@ -81,8 +82,10 @@ class Dependencies:
 
     def awaited_versions(self, request: Request) -> tuple[str, ...]:
         """An update may be waiting for the frames of its own movie."""
-        awaited = map(self._jobs.status, request.after if request.kind is RequestKind.UPDATE else ())
-        return tuple(job.job for job in awaited if job and is_version(request, job.name, job.destination))
+        if request.kind is not RequestKind.UPDATE:
+            return ()
+        shot = self.history(request, map(self._jobs.status, request.after))
+        return tuple(take.id for take in shot.takes if not take.is_request)
 
     def would_wait_for_itself(self, request: Request, after: Iterable[JobId]) -> bool:
         reached = list(self._writers(after))
@@ -95,14 +98,15 @@ class Dependencies:
         """For an update, the other ones that are waiting, in the order of their turns."""
         if request.kind is not RequestKind.UPDATE:
             return []
-        others = (
+        others = [
             other
             for other in self._requests.values()
             if other.name == request.name and other.job != request.job
             if other.is_open and other.kind is RequestKind.UPDATE
-            if is_version(request, other.name, destination_of(other))
-        )
-        return sorted(others, key=lambda other: other.turn)
+        ]
+        shot = self.history(request, map(self._status, others)) if others else None
+        alike = (other for other in others if shot and shot.version_of(other.job.hex()))
+        return sorted(alike, key=lambda other: other.turn)
 
     def _earlier_update(self, request: Request) -> Block | None:
         """The later update must be the last to write. It does not wait for one that may be held up for good."""
@@ -131,39 +135,31 @@ class Dependencies:
             else:
                 yield job
 
-    def _newest(self, job: JobId) -> JobStatus | Request | None:
-        """A later version of a shot takes the place of one that has failed, or was cancelled or resubmitted."""
+    def _standing_for(self, job: JobId) -> JobStatus | Request | None:
+        """A job or request that has failed, or was cancelled or resubmitted, gives its place to a later job of its shot."""
         if request := self._requests.get(job):
             if request.is_open or request.is_fulfilled:
                 return request
-            return self._replacement(request) or request
+            later = map(self._jobs.status, self._jobs.submitted_since(request.name, request.submitted_ms))
+            take = self.history(request, later).replacement(job.hex())
+            return take.status if take else request
         status = self._jobs.status(job)
         if status is None:
             return None
         if status.successor:
             return self._jobs.status(JobId(bytes.fromhex(status.successor))) or status
-        return self._next_version(status) or status
+        has_stopped = status.state is JobState.CANCELLED or (
+            status.state is JobState.FAILED and status.superseded
+        )
+        replacement = self._jobs.replacement(job) if has_stopped else None
+        return (self._jobs.status(replacement) if replacement else None) or status
 
-    def _next_version(self, job: JobStatus) -> JobStatus | None:
-        """If a job is cancelled before it writes anything, an earlier one is its shot's newest version. That has the old frames."""
-        has_stopped = job.state is JobState.CANCELLED or (job.state is JobState.FAILED and job.superseded)
-        if not (has_stopped and job.newer_version):
-            return None
-        newest = self._jobs.status(JobId(bytes.fromhex(job.newer_version)))
-        return newest if newest and (newest.submitted_ms > job.submitted_ms or job.lost_files) else None
+    def history(self, request: Request, others: Iterable[JobStatus | None]) -> ShotHistory:
+        """The request's shot, with those `others` that belong to it."""
+        return history_of_request(self._status(request), filter(None, others))
 
-    def _replacement(self, request: Request) -> JobStatus | None:
-        later = map(self._jobs.status, self._jobs.submitted_since(request.name, request.submitted_ms))
-        return next((job for job in later if job and is_version(request, job.name, job.destination)), None)
-
-
-def is_version(request: Request, name: str, destination: str) -> bool:
-    """Whether a job or another request of this machine belongs to the request's shot.
-
-    The planner has refused namesakes, so the scenes need no comparison. Only an update knows its file names before it is planned.
-    """
-    own = destination_of(request) if request.kind is RequestKind.UPDATE else destination
-    return shot_address(request.name, own) == shot_address(name, destination)
+    def _status(self, request: Request) -> JobStatus:
+        return job_status(request, self._requests, self._jobs, request.submitted_ms)
 
 
 def _awaited(job: JobId, name: str, state: JobState, problems: Iterable[Problem | None]) -> Blocker:

@@ -21,6 +21,9 @@ class Jobs(Protocol):
     def submitted_since(self, name: str, unix_ms: int) -> list[JobId]:
         """This machine's later jobs of that name, the newest first."""
 
+    def replacement(self, job: JobId) -> JobId | None:
+        """See `ShotHistory.replacement`."""
+
     def edit(self, job: JobId, edits: RequestEdits) -> None:
         """Does nothing if the job has ended or does not exist."""
 
