@@ -25,7 +25,7 @@ from mesh.model.queues import QueueStatus
 from mesh.model.requests import BlockerKind, RequestState
 from mesh.model.shots import ShotRow
 from mesh.model.transfer import TransferStatus
-from mesh.model.verdict import Verdict, judge
+from mesh.model.verdict import Doubt, Verdict, judge
 from mesh.model.words import duration, plural
 
 
@@ -410,6 +410,8 @@ class JobStatus:
     """The IDs of the jobs in `after`."""
     shot_row: ShotRow | None = None
     """Set if the job is only a part of its shot. Only the submitting machine reports it, and nodes up to 0.5.0 do not."""
+    doubt: Doubt | None = None
+    """Set if the written files may no longer be the job's, as after a restore of the submitting machine's data folder."""
 
     DERIVED_FIELDS = ("verdict", "verdict_reason", "folded", "subject")
 

@@ -16,7 +16,7 @@ class Verdict(StrEnum):
     CANCELLED = "cancelled"
     """These five are the job's state. That of a movie covers its segments too."""
     RENDERED = "rendered"
-    """It is done, but not every frame is written, and no node is going to write more."""
+    """It is done, but not every frame is known to be written, and no node is going to write more."""
     WRITING = "writing"
     HELD = "held"
     CURRENT = "current"
@@ -29,6 +29,19 @@ class Verdict(StrEnum):
     def word(self) -> str:
         """For people. "Current" would suggest that the scene was compared, and no verdict knows that."""
         return "delivered" if self is Verdict.CURRENT else self.value
+
+
+class Doubt(StrEnum):
+    """Why the submitting machine cannot vouch for the files that a job has written."""
+
+    PLACE_UNKNOWN = "place-unknown"
+    CHANGED_WHILE_OFF = "changed-while-off"
+
+
+_DOUBTS = {
+    Doubt.PLACE_UNKNOWN: "the submitting machine no longer knows where it has written the files, so they may have been replaced",
+    Doubt.CHANGED_WHILE_OFF: "its files were changed while the submitting node was off, and may be from a newer job",
+}
 
 
 class VerdictFacts(Protocol):
@@ -46,6 +59,8 @@ class VerdictFacts(Protocol):
     def overwritten(self) -> str: ...
     @property
     def lost_files(self) -> bool: ...
+    @property
+    def doubt(self) -> Doubt | None: ...
 
 
 _OF_DELIVERY = {
@@ -66,4 +81,6 @@ def judge(state: str, job: VerdictFacts) -> tuple[Verdict, str]:
         return Verdict(state), job.outdated if state != "cancelled" else ""
     if job.outdated:
         return Verdict.OUTDATED, job.outdated
+    if job.doubt and job.delivery is DeliveryState.DELIVERED:
+        return Verdict.RENDERED, _DOUBTS[job.doubt]
     return _OF_DELIVERY.get(job.delivery, Verdict.RENDERED), job.delivery_waiting

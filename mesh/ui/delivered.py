@@ -29,8 +29,12 @@ def delivered_cell(job: JobStatus) -> str:
 
 
 def is_partly_delivered(job: JobStatus) -> bool:
-    """Whether a row `with_whole_shot` has frames that another version, or none, has written."""
-    return job.verdict is Verdict.CURRENT and job.shot_row is not None and job.frames_done < job.frames_total
+    """Whether the job stands for a shot with frames that another version, or none, has written."""
+    row = job.shot_row
+    if row is None or row.job != job.job or job.verdict is not Verdict.CURRENT:
+        return False
+    counts_whole_shot = job.frames_total == row.frames_total
+    return job.frames_done + (0 if counts_whole_shot else row.other_frames) < row.frames_total
 
 
 def is_one_movie(job: JobStatus) -> bool:

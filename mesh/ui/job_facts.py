@@ -20,7 +20,7 @@ from mesh.model.status import ENDED, JobState, JobStatus, NodeStatus
 from mesh.model.status_problems import problem_of
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless, percent, picture, plural, size
-from mesh.ui.delivered import delivered_cell
+from mesh.ui.delivered import delivered_cell, is_partly_delivered
 from mesh.ui.job_commands import job_command, open_command
 from mesh.ui.job_rows import (
     as_shown,
@@ -72,6 +72,12 @@ def job_facts(
             "the file was changed"
             if job.kind is not Kind.RENDER
             else f"the files of {frames_in_words(parse_frames(disk.edited))} were changed"
+        )
+    if disk.kept:
+        facts["kept"] = (
+            f"the existing files of {frames_in_words(parse_frames(disk.kept))}"
+            if job.kind is Kind.RENDER
+            else "the existing file"
         )
     if disk.scene_changes:
         facts["scene"] = harmless(f"changed since: {', '.join(disk.scene_changes)}")
@@ -156,6 +162,10 @@ def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) 
                 f"{open_command(job, 'collect', '--deliver', '--overwrite')}"
             )
         return text
+    if job.doubt and job.verdict is Verdict.RENDERED and job.delivery is DeliveryState.DELIVERED:
+        return f"{text}, but {job.verdict_reason}"
+    if is_partly_delivered(job):
+        return f"{text}, but this version lacks other frames of the shot"
     return f"{text} ✓" if job.verdict is Verdict.CURRENT else text
 
 

@@ -295,3 +295,10 @@ def test_a_request_for_one_frame_never_shortens_the_shot(shot):
     before = shot.history()
     after = shot.submit("test", 4, "3").history()
     assert not before.standing or set(before.frames) <= set(after.frames)
+
+
+def test_only_a_later_standing_job_replaces_a_stopped_one():
+    history = (
+        first().submit("b", 2, "1-4", CANCELLED).submit("c", 3, "1").submit("d", 4, "1", CANCELLED).history()
+    )
+    assert (history.replacement("b").id, history.replacement("d")) == ("c", None)

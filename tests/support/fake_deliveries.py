@@ -25,6 +25,9 @@ class FakeDeliveries:
     async def on_disk(self, job: JobId):
         return files_on_disk(Records(Paths.locate()), job.hex(), self.detail(job, 0))
 
+    async def check_written(self, _job: JobId) -> None:
+        """The fake node has never been off."""
+
     async def deliver(self, _job: JobId, destination: Destination) -> None:
         self.asked.append(destination)
 

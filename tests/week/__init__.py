@@ -18,6 +18,5 @@ shot_rules.py  what `mesh shots` must report in a studio's week
 film_shot_rules.py  the same for a film
 lights.py      its two scenes with the same file name, and their model
 waiting.py     makes a shot wait, for the matrix of routes, reasons, commands and crashes
-test_known_faults.py  the faults that are not mended yet, as tests that are expected to fail
 painter.py     the renderer, whose pixels identify the scene's version and the frame
 """

@@ -27,6 +27,8 @@ def views_agree(views: dict[str, dict[str, JobStatus]]) -> Iterator[str]:
                 yield f"{job.name} ({job.short}) is {own.verdict} on {DESK}, and {job.verdict} on {machine}"
             row = f"{state_word(as_shown(job))} {delivered_cell(job)}"
             marks = {"✓": Verdict.CURRENT, "outdated": Verdict.OUTDATED}
+            if job.shot_row and "✓" not in row:  # its shot may have frames of another version
+                del marks["✓"]
             if any((mark in row) != (job.verdict is verdict) for mark, verdict in marks.items()):
                 yield f"{machine} lists {job.name} as {row}, but it is {job.verdict}"
 

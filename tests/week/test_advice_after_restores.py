@@ -171,7 +171,7 @@ def test_a_damaged_record_ends_its_delivery_too(film):
 
 def test_a_rerender_of_a_forgotten_job_promises_no_files(film):
     job = forget_a_job(film)
-    assert (verdicts_of(film, job), rows(film, "hall")[0].delivery_waiting) == ({Verdict.CURRENT}, "")
+    assert (rows(film, "hall")[0].delivery, rows(film, "hall")[0].delivery_waiting) == ("delivered", "")
 
     output = succeed(film, "rerender", job.job, "--frames=1")
 
@@ -193,16 +193,16 @@ def test_a_copy_in_the_default_folder_gives_a_forgotten_job_no_check_mark(film):
     assert "becomes its destination" in succeed(film, "collect", job.job, "--deliver", "--skip-existing")
 
 
-def test_a_forgotten_job_stays_replaced_until_the_user_names_a_folder(film):
+def test_a_forgotten_job_has_no_check_mark_until_the_user_names_a_folder(film):
     job = forget_a_job(film)
     edit(film, "hall")
     submit(film, ["hall"], "--overwrite")
-    until(film, lambda: verdicts_of(film, job) == {Verdict.REPLACED})
+    until(film, lambda: verdicts_of(film, job) == {Verdict.RENDERED})
 
     succeed(film, "collect", job.job, "--overwrite")
     code, output = run(film, DESK, "collect", job.job, "--deliver")
 
-    assert (code, verdicts_of(film, job)) == (2, {Verdict.REPLACED})
+    assert (code, verdicts_of(film, job)) == (2, {Verdict.RENDERED})
     succeed(film, *proposed(output, film.folder / "again"))
     until(film, lambda: verdicts_of(film, job) == {Verdict.CURRENT})
 

@@ -14,6 +14,7 @@ from tests.week.film import Film
 from tests.week.film_rules import settle
 from tests.week.film_steps import edit, run, submit
 from tests.week.model import DESK, RACK
+from tests.week.waiting import succeed
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
 
@@ -96,3 +97,17 @@ def test_a_frame_with_one_protected_file_is_not_reported_as_untouched(film):
     assert (code, "out/van/van.0002.png" in film.files()) == (1, True)
     assert "1 frame completely written" in output
     assert "it has not written all files of frame 2" in output
+
+
+@pytest.mark.parametrize("is_changed", [True, False])
+def test_a_job_that_has_filled_the_gaps_between_stale_frames_has_no_check_mark(film, is_changed):
+    assert submit(film, ["hall"], "--update")[0] == 0
+    film.delete("out/hall/hall.0002.png")
+    if is_changed:
+        edit(film, "hall")
+    assert submit(film, ["hall"], "--skip-existing")[0] == 0
+    partial = settle(film)[0]
+    assert len({stamp.version for stamp in film.files().values()}) == 1 + is_changed
+
+    row = next(line for line in succeed(film, "jobs").splitlines() if partial.short in line)
+    assert ["✓" in row, "✓" in succeed(film, "show", partial.job)] == [not is_changed] * 2, row

@@ -21,6 +21,7 @@ from mesh.services.requests.attempt import RequestAttempt
 from mesh.system.volume_clock import read_clock
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
+from tests.week.film_rules import settle
 from tests.week.film_steps import edit, run, submit
 from tests.week.model import DESK, RACK
 from tests.week.waiting import Gate, rows, send, succeed, until
@@ -110,33 +111,76 @@ def test_frames_and_movie_are_held_at_every_boot_and_every_view_says_why(film, r
     assert are_all_replaced(film, newer)
 
 
-@pytest.mark.parametrize("route", ["offered command", "new job"])
-def test_a_job_that_only_the_farm_remembers_loses_its_check_mark_with_its_files(film, route):
-    def verdict(job):
-        return {film.client(machine).job(job.job).status.verdict for machine in (DESK, RACK)}
+def verdict_everywhere(film, job):
+    return {film.client(machine).job(job.job).status.verdict for machine in (DESK, RACK)}
 
+
+def test_a_job_that_only_the_farm_remembers_has_no_check_mark_until_it_gets_a_destination(film):
+    backup = film.back_up(DESK)
+    assert submit(film, ["hall"], "--update")[0] == 0
+    (job,) = settle(film)
+
+    film.restore_backup(DESK, backup)
+
+    until(film, lambda: rows(film, "hall") and verdict_everywhere(film, job) == {Verdict.RENDERED})
+    film.restart(DESK, kill=False)
+    assert verdict_everywhere(film, job) == {Verdict.RENDERED}
+    assert "no longer knows where" in " ".join(succeed(film, "show", job.job).split())
+    succeed(film, "collect", job.job, "--deliver", "-o", film.folder / "again")
+    until(film, lambda: verdict_everywhere(film, job) == {Verdict.CURRENT})
+
+
+def test_a_forgotten_job_loses_its_check_mark_if_a_held_one_fills_its_gap(film):
     send(film, "command", "hall", overwrite=True, paused=True)
     (old,), backup = rows(film, "hall"), film.back_up(DESK)
     edit(film, "hall")
-    submit(film, ["hall", "van"], "--overwrite")
-    (newer,), (other,) = [job for job in rows(film, "hall") if job.job != old.job], rows(film, "van")
-    until(film, lambda: verdict(newer) == verdict(other) == {Verdict.CURRENT})
+    assert submit(film, ["hall"], "--overwrite")[0] == 0
+    (newer,) = (job for job in rows(film, "hall") if job.job != old.job)
+    until(film, lambda: verdict_everywhere(film, newer) == {Verdict.CURRENT})
     film.restore_backup(DESK, backup)
+    film.delete("out/hall/hall.0002.png")
+
     succeed(film, "resume", old.job)
-    until(film, lambda: verdict(old) == {Verdict.HELD} and len(rows(film, "hall")) == 2)
-    assert verdict(newer) == {Verdict.CURRENT}
+    until(film, lambda: film.client(DESK).job(old.job).status.frames_delivered == 1)
 
-    if route == "new job":
-        edit(film, "hall")
-        assert submit(film, ["hall"], "--overwrite")[0] == 0
-    else:
-        succeed(film, "collect", old.job, "--deliver", "--overwrite")
+    assert len({stamp.version for stamp in film.files().values()}) == 2
+    until(film, lambda: verdict_everywhere(film, newer) == {Verdict.RENDERED})
 
-    until(film, lambda: verdict(newer) == {Verdict.REPLACED})
-    film.restart(DESK, kill=False)
-    assert (verdict(newer), verdict(other)) == ({Verdict.REPLACED}, {Verdict.CURRENT})
-    succeed(film, "collect", newer.job, "--deliver", "-o", film.folder / "again")
-    until(film, lambda: verdict(newer) == {Verdict.CURRENT})
+
+def test_a_forgotten_job_loses_its_check_mark_to_a_job_with_another_name(film):
+    backup = film.back_up(DESK)
+    assert submit(film, ["hall"], "--update")[0] == 0
+    (forgotten,) = settle(film)
+    film.restore_backup(DESK, backup)
+    until(film, lambda: rows(film, "hall"))
+
+    assert submit(film, ["van"], "--overwrite", "-o", film.folder / "out/hall/hall.####.png")[0] == 0
+
+    until(film, lambda: verdict_everywhere(film, forgotten) == {Verdict.RENDERED})
+
+
+def test_a_job_that_was_finished_in_the_backup_loses_its_check_mark_with_its_files(film):
+    assert submit(film, ["hall"], "--update")[0] == 0
+    (old,), backup = settle(film), film.back_up(DESK)
+    newer = deliver_newer_version(film, "hall")
+    film.restore_backup(DESK, backup)
+
+    assert submit(film, ["hall"], "--update")[0] == 1, "it has seen that the files are not the job's"
+
+    until(film, lambda: verdict_everywhere(film, old) == {Verdict.RENDERED})
+    film.restart(DESK, kill=True)
+    assert (verdict_everywhere(film, old), film.files()) == ({Verdict.RENDERED}, newer)
+    succeed(film, "collect", old.job, "--deliver", "--overwrite")
+    until(film, lambda: verdict_everywhere(film, old) == {Verdict.CURRENT})
+    assert are_all_replaced(film, newer)
+
+
+def test_a_retouch_while_the_node_is_on_leaves_the_check_mark(film):
+    assert submit(film, ["hall"], "--update")[0] == 0
+    (old,) = settle(film)
+    film.retouch("out/hall/hall.0001.png")
+    film.client(DESK).check_written(old.job)
+    assert film.client(DESK).job(old.job).status.verdict is Verdict.CURRENT
 
 
 def test_collect_reports_what_happens_to_held_frames(film):
@@ -158,6 +202,9 @@ def test_collect_reports_what_happens_to_held_frames(film):
     assert "keeps the existing files of frame 2" in output and "writes" not in output
     until(film, lambda: deliveries(film) == ["delivered"])
     assert film.files() == newer
+    assert re.search(
+        r"^ *kept +the existing files of frames 1-2$", succeed(film, "show", old.job), re.MULTILINE
+    )
 
 
 def test_a_job_that_the_farm_has_seen_delivered_loses_its_check_mark(film):

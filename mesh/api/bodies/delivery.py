@@ -62,6 +62,8 @@ class FilesOnDisk:
     """The frames with a file that somebody has changed."""
     scene_changes: tuple[str, ...] = ()
     """The first few inputs that differ from what the job has read, such as `tex/wall.png changed`."""
+    kept: str = ""
+    """The frames that count as written, although the job has left an existing file of theirs in place."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,6 +18,10 @@ class DeliveryClient(BaseClient):
         """Compare the job's written files and its scene with this machine's disk."""
         return self._get(FilesOnDisk, f"{job_path(job)}/delivery/on-disk")
 
+    def check_written(self, job: str) -> None:
+        """Take the check mark from a finished job if its files were changed while the node was off."""
+        self._post(Nothing, f"{job_path(job)}/delivery/check")
+
     def deliver(self, job: str, destination: Destination) -> JobStatus:
         """Have the node write the frames of a job that was submitted on this machine. Returns at once."""
         return self._post(JobStatus, f"{job_path(job)}/delivery", destination)

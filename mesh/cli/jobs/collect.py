@@ -43,7 +43,7 @@ if TYPE_CHECKING:
 
 
 class ReplacedAndLost(MeshError):
-    """Another job has replaced the files of {name}, and this machine no longer knows their folder. Name it, or another one,
+    """This machine no longer knows the folder of the files of {name}, and another job may have replaced them. Name it, or another one,
     with: {command}"""
 
     exit_code = ExitCode.USAGE
@@ -337,8 +337,8 @@ def _policy(*, overwrite_older: bool) -> Existing:
 
 
 def _note_lost_destination(job: JobStatus, pattern: OutputPattern, *, deliver: bool) -> None:
-    """Raises ReplacedAndLost, because a delivery to the default folder would hide that the job's real files are gone."""
-    if deliver and job.verdict is Verdict.REPLACED:
+    """Raises ReplacedAndLost, because a delivery to the default folder would hide that the job's real files may be gone."""
+    if deliver and (job.verdict is Verdict.REPLACED or job.delivery is DeliveryState.DELIVERED):
         command = job_command("collect", job.short, "--deliver", "-o", "FOLDER")
         raise ReplacedAndLost(name=job.name, command=command)
     result = (

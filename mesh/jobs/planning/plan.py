@@ -195,6 +195,8 @@ class ShotUpdate:
     left: tuple[LeftNote, ...] = ()
     may_overwrite: bool = True
     """False if the request has a comp. Only an update lets one shot wait for the files of another."""
+    doubted: tuple[str, ...] = ()
+    """The jobs that have a check mark, although a stale file of theirs no longer matches its receipt."""
     is_protected: bool = False
     """Whether a requested file may be stale, and may not be replaced."""
     is_stuck: bool = False

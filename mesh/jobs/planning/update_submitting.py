@@ -12,7 +12,7 @@ from mesh.api.bodies.core import JobAction, PendingRequest
 from mesh.api.bodies.plans import Fulfilment, ShotPlan
 from mesh.api.client import ApiClient
 from mesh.api.convert import from_json, to_json
-from mesh.api.errors import RefusedByNode
+from mesh.api.errors import NodeIsOlder, RefusedByNode
 from mesh.api.terms import JobChange, JobTerms
 from mesh.engines.movie_options import frame_name
 from mesh.errors import MeshError
@@ -41,6 +41,9 @@ def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate) -> None:
     for older in update.superseded:
         with suppress(RefusedByNode):  # it has just ended
             client.act(older, JobAction.CANCEL)
+    for doubted in update.doubted:
+        with suppress(RefusedByNode, NodeIsOlder):
+            client.check_written(doubted)
     if continued := [one.job for one in update.continued if one.frames]:
         try:
             _store_inputs(client, job, update)

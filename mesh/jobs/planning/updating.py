@@ -13,7 +13,7 @@ from mesh.api.client import ApiClient
 from mesh.blocks.errors import FileChanged
 from mesh.jobs.controls import Controls, assumed_controls, changed_controls, controls_of, of_parts
 from mesh.jobs.planning.caller import Caller
-from mesh.jobs.planning.file_states import Comparison, State
+from mesh.jobs.planning.file_states import Comparison, Protection, State
 from mesh.jobs.planning.known_jobs import KnownJobs
 from mesh.jobs.planning.left_files import left_notes, rendered_on
 from mesh.jobs.planning.namesakes import Namesakes
@@ -34,6 +34,7 @@ from mesh.jobs.submission import known_builds
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import format_frames
 from mesh.model.status import JobState, JobStatus
+from mesh.model.verdict import Verdict
 from mesh.model.words import listed
 from mesh.system.real_paths import real_path
 
@@ -142,6 +143,7 @@ class Updater:
             writer=work.holders[0] if work.holders else "",
             left=(*left_notes(work, self.jobs.mesh, self._records), *input_notes(stale_inputs)),
             is_protected=any(file.state is State.PROTECTED for file in work.kept()),
+            doubted=tuple(self._doubted_jobs(work)),
             rendered_on=rendered_on(work, self.jobs.mesh),
             is_stuck=bool(work.outdated_source) or self._others.has_leftovers(stale_inputs),
             other_build=self._other_build(job, work.holders),
@@ -153,6 +155,11 @@ class Updater:
             alike=tuple(dict.fromkeys((*work.holders, *providers))),
             resaved=tuple(dict.fromkeys(resaved)),
         )
+
+    def _doubted_jobs(self, work: ShotWork) -> set[str]:
+        receipts = (file.receipt for file in work.kept() if file.protection is Protection.UNRECORDED)
+        writers = (self.jobs.by_id.get(receipt.job) for receipt in receipts if receipt)
+        return {job.job for job in writers if job and job.verdict is Verdict.CURRENT}
 
     def _is_waiting(self, job: PlannedJob) -> bool:
         return any(

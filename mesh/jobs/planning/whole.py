@@ -85,7 +85,7 @@ def _needs_node(job: PlannedJob) -> bool:
         return True
     if job.update is None:
         return bool(job.frames)
-    return job.has_work or job.update.replaces_others
+    return job.has_work or job.update.replaces_others or bool(job.update.doubted)
 
 
 def _record_current_shots(planner: Planner, plan: Sequence[PlannedJob]) -> Submitted:

@@ -19,9 +19,11 @@ _MAX_CHANGES = 5
 
 def files_on_disk(records: Records, job: str, detail: DeliveryDetail) -> FilesOnDisk:
     """It blocks, and reads the files whose marks have changed."""
-    missing, edited = set(), set()
+    missing, edited, kept = set(), set(), set()
     pattern = delivered_pattern(detail)
     for frame, path in frame_files(pattern, parse_frames(detail.written)) if detail.written else ():
+        if _was_kept(records, job, path):
+            kept.add(frame)
         receipt = records.receipts.own(path)
         if receipt is not None and (receipt.job != job or records.digest(path, receipt) == receipt.digest):
             continue
@@ -34,7 +36,19 @@ def files_on_disk(records: Records, job: str, detail: DeliveryDetail) -> FilesOn
         recipe.inputs if recipe and not recipe.scan.get("is_copy") else ()
     )  # such as an upload, which is gone
     changes = islice(changed_inputs(records, inputs), _MAX_CHANGES)
-    return FilesOnDisk(True, format_frames(missing), format_frames(edited - missing), tuple(changes))
+    return FilesOnDisk(
+        True,
+        format_frames(missing),
+        format_frames(edited - missing),
+        tuple(changes),
+        format_frames(kept - missing),
+    )
+
+
+def _was_kept(records: Records, job: str, path: str) -> bool:
+    """A job's receipt for a file that it has kept has no digest."""
+    own = [receipt for receipt in records.receipts.own_history(path) if receipt.job == job]
+    return bool(own) and not any(receipt.digest for receipt in own)
 
 
 def compared_scene_changes(records: Records, job: str) -> tuple[str, ...]:

@@ -29,9 +29,10 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: JobCont
     graph, kind = views.graph, kind_of(view.manifest)
     newest, owner = graph.newest(view.job), graph.owner(view.job)
     outdated, versions = outdated_problem(view, views, told), graph.newer_versions(view.job)
-    lost_files = views.findings(view.job).lost_files
+    findings = views.findings(view.job)
+    lost_files, doubt = findings.lost_files, findings.doubt
     is_related = newest != view.job or owner or outdated or versions or lost_files or kind is Kind.MOVIE
-    if kind is status.kind and not (is_related or status.scouting):
+    if kind is status.kind and not (is_related or doubt or status.scouting):
         return status  # most jobs have no relations, and a status is slow to copy
     cause, own = graph.outdated(view.job) if outdated else None, view.manifest.frames
     # A failure stays in sight until a version has all of its frames.
@@ -46,6 +47,7 @@ def with_relations(status: JobStatus, view: JobView, views: Views, told: JobCont
         part_of=owner.hex() if owner else "",
         outdated_source=cause.name if cause and cause.cause is Cause.INHERITED else "",
         lost_files=lost_files,
+        doubt=doubt,
         newer_version=versions[-1].hex() if versions else "",
         superseded=any(frames[0] <= own[last] and own[first] <= frames[-1] for frames in later),
     )

@@ -1,7 +1,8 @@
 """Reads and writes the VERDICT register, in which a job's submitter reports what its receipts say about the job.
 
 The register's number is 1 if the job has lost files. Its words are the next version of the shot, and the cause and the name of
-the job that outdates it. Each may be empty.
+the job that outdates it. Each may be empty. Without a cause, the last word is a `Doubt`. Releases up to 0.5.0 ignore it there, and
+would refuse a fourth word.
 """
 
 from __future__ import annotations
@@ -12,6 +13,7 @@ from functools import lru_cache
 from typing import NamedTuple
 
 from mesh.model.ids import JobId, NodeId
+from mesh.model.verdict import Doubt
 from mesh.sched.ledger.edits import Edits
 from mesh.wire.jobs import EditName
 
@@ -30,10 +32,12 @@ class SubmitterFindings(NamedTuple):
     newer: JobId | None = None
     cause: Cause | None = None
     name: str = ""
+    doubt: Doubt | None = None
 
     @property
     def words(self) -> tuple[str, str, str]:
-        return self.newer.hex() if self.newer else "", str(self.cause or ""), self.name
+        last = self.name if self.cause else str(self.doubt or "")
+        return self.newer.hex() if self.newer else "", str(self.cause or ""), last
 
 
 _NOTHING = SubmitterFindings()
@@ -53,5 +57,6 @@ def _read(number: int, words: tuple[str, ...]) -> SubmitterFindings:
         bool(number),
         JobId(bytes.fromhex(newer)) if re.fullmatch("[0-9a-f]{64}", newer) else None,
         (Cause.INHERITED if cause == Cause.INHERITED else Cause.CHANGED) if cause else None,
-        name,
+        name if cause else "",
+        Doubt(name) if not cause and name in tuple(Doubt) else None,
     )

@@ -20,6 +20,11 @@ async def on_disk(call: Call) -> FilesOnDisk:
     return await call.service.deliveries.on_disk(call.job())
 
 
+async def check_written(call: Call) -> Nothing:
+    await call.service.deliveries.check_written(call.job())
+    return Nothing()
+
+
 async def deliver(call: Call) -> JobStatus:
     job = call.job()
     await call.service.deliveries.deliver(job, call.body)
@@ -55,6 +60,15 @@ DELIVERY_ROUTES = (
         on_disk,
         FilesOnDisk,
         web=Web.VIEWER,
+    ),
+    Route(
+        "check_written",
+        "POST",
+        "/v1/jobs/{id}/delivery/check",
+        "Take the check mark from a finished job if its files were changed while this node was off.",
+        check_written,
+        Nothing,
+        web=Web.NEVER,
     ),
     Route(
         "deliver",

@@ -16,8 +16,7 @@
     written.py    follows up on written frames: has them confirmed, and warns if the rest will not fit
     confirming.py checks that files hold their results, so that the farm may evict those
     takeover.py   has jobs notice that their files were replaced
-    forgotten.py  the same for jobs that a restored data folder knows only from the farm
-    lost_destinations.py ends the deliveries of such jobs, and explains why
+    lost_destinations.py ends the deliveries that a restored data folder knows only from the farm
     verdicts.py   traces the inputs of this machine's jobs, and publishes what it finds
     versions.py   asks the shots' histories how those jobs follow each other
     place.py      the destination on the disk: its file names, its mount and its work folder

@@ -43,11 +43,6 @@ class FoundFile:
     stamp: str
     digest: str = ""
 
-    @property
-    def modified_ns(self) -> int:
-        """By the volume's clock. It needs a `stamp`."""
-        return int(self.stamp.rpartition(" ")[2])
-
     def is_at(self, path: str) -> bool:
         return read_digest(path) == self.digest if self.digest else stamp_at(path) == self.stamp
 
@@ -97,10 +92,6 @@ class Baselines:
         """Raises HomeUnwritable."""
         write_record(self._file(job), _StoredBaselines(newest_first))
 
-    def receipts(self) -> Receipts:
-        """Those in the data folder, without the copies on shared volumes."""
-        return Receipts(self._paths.owners)
-
     def forget(self, job: JobId) -> None:
         """Raises OSError."""
         files.remove(self._file(job).path)
@@ -128,7 +119,7 @@ class Baselines:
     def _without_receipts(
         self, pattern: OutputPattern, frames: Sequence[int]
     ) -> Iterator[tuple[os.stat_result, Path]]:
-        receipts = self.receipts()
+        receipts = Receipts(self._paths.owners)  # without the copies on shared volumes
         for part in pattern.with_others():
             real = real_path(part.folder)
             likely = part.listed(frames) if len(frames) > _MAX_SINGLE_LOOKUPS else frames

@@ -399,7 +399,7 @@ class Deliverer:
         """Writes frames for one turn. Returns what is wrong with any of them, and whether to continue at once."""
         job, place = self.record.job, self.record.place
         if not (self._has_checked_written or self.due <= self.record.own()):  # the job is unfinished
-            await self._check_written()
+            await self.check_written()
         collector = self._collector = self._collector or self._new_collector()
         written: list[FrameWritten] = []
         problem, changes, spared = None, self._changes, set[int]()
@@ -445,7 +445,7 @@ class Deliverer:
                 self._set(self.record.with_spared(spared))
         if held:
             self._hold(guard, held)
-            await self._check_written()
+            await self.check_written()
         problem = problem or self._why_held(guard)
         outstanding = collector.outstanding
         if not problem and (in_use := outstanding.file_in_use()):
@@ -469,7 +469,7 @@ class Deliverer:
         if self._guard is guard:
             self._set(self.record.with_held(frames))
 
-    async def _check_written(self) -> None:
+    async def check_written(self) -> None:
         """Once in each run. Otherwise the job could end with a check mark on frames that a newer job has replaced."""
         if self._has_checked_written:
             return
@@ -480,7 +480,9 @@ class Deliverer:
         if self._guard is guard:
             self._has_checked_written = True
             if lost:
-                self._set(self.record.with_lost(lost))
+                # A finished job writes nothing unless the user asks for it.
+                is_finished = self.state() is DeliveryState.DELIVERED
+                self._set(self.record.with_held(lost) if is_finished else self.record.with_lost(lost))
                 self._collector = None
 
     def _why_held(self, guard: RestartGuard) -> Problem | None:
@@ -551,7 +553,7 @@ class Deliverer:
         """Makes the frames due again whose files were deleted while the job was running."""
         await self.check_owners()
         if len(frames_in(self.record.written)) == len(self.frames):
-            await self._check_written()
+            await self.check_written()
             self._guard = None
         record = self.record
         own = set(frames_in(record.written)).difference(frames_in(record.ceded))

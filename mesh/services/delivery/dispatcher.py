@@ -18,7 +18,6 @@ from mesh.model.problems.problem import Problem
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.services.delivery.deliverer import Deliverer, Depot
-from mesh.services.delivery.forgotten import ForgottenJobs
 from mesh.services.delivery.hook import run_hook
 from mesh.services.delivery.lost_destinations import LostDestinations
 from mesh.services.delivery.succession import Successions
@@ -63,9 +62,6 @@ class Dispatcher:
         self._unsettled: dict[JobId, Deliverer] = {}
         """The deliverers that are at work, or whose last turn has ended with a problem."""
         self._silent: set[JobId] = set()
-        self._forgotten = ForgottenJobs(
-            depot.host, deliverers, depot.baselines.receipts, takeovers.mark_forgotten_overwritten
-        )
         self._marks: dict[JobId, object] = {}
         self._busy: set[str] = set()
         """The folders that are being written. Jobs that share one take turns."""
@@ -117,9 +113,8 @@ class Dispatcher:
     def dispatch(self, nursery: trio.Nursery) -> float:
         """Starts the deliverers that have something to do, and returns when the next one will."""
         now = trio.current_time()
-        wake_at = min(self._takeovers.review_shares(now), self._verdicts.dispatch(nursery, now))
-        self._forgotten.dispatch(nursery)
         self._lost.publish()
+        wake_at = min(self._takeovers.review_shares(now), self._verdicts.dispatch(nursery, now))
         for job, deliverer in list(self._deliverers.items()):
             place, mark = deliverer.record.place, self._host.views.change_mark(job)
             folder = str(place.whole) if deliverer.record.package else place.real_folder

@@ -1,6 +1,7 @@
 """Ends the deliveries whose records this machine has lost, by a restore or by damage (docs/design/restores.md).
 
-The farm keeps the last report of such a delivery. If that says that frames are being written, it would say so for ever.
+The farm keeps the last report of such a delivery. If that says that frames are being written, it would say so for ever. If it
+says that they are written, the job would keep its check mark, although this machine can no longer notice that they are replaced.
 """
 
 from __future__ import annotations
@@ -15,16 +16,18 @@ from mesh.model.problems.kinds import deliveries as kinds
 from mesh.model.problems.problem import Topic
 from mesh.model.status import ENDED, JobStatus
 from mesh.model.status_problems import ref_of, with_problem
+from mesh.model.verdict import Doubt
 from mesh.sched.events import EditJobRegister
 from mesh.sched.ledger.delivery import delivery_words
 from mesh.sched.notifications import JobChanged, JobEdited, JobKnown
 from mesh.services.delivery.host import DeliveryHost
+from mesh.services.delivery.verdicts import VerdictTracker
 from mesh.wire.jobs import EditName
 
 
 class LostDestinations:
-    def __init__(self, host: DeliveryHost, deliverers: Container[JobId]) -> None:
-        self._host, self._deliverers = host, deliverers
+    def __init__(self, host: DeliveryHost, deliverers: Container[JobId], verdicts: VerdictTracker) -> None:
+        self._host, self._deliverers, self._verdicts = host, deliverers, verdicts
         self._unchecked = set(host.views.jobs())
         host.listen(self._notice)
 
@@ -40,6 +43,7 @@ class LostDestinations:
         """For one of these jobs. It does not wait for `publish`, so that the answer to a rerender is right too."""
         if status.delivery in UNDER_WAY:
             status = replace(status, delivery=_final_state(status.frames_delivered))
+        status = replace(status, doubt=Doubt.PLACE_UNKNOWN)
         has_frames_to_write = status.state not in ENDED or status.frames_delivered < status.frames_done
         is_replaced = status.successor or status.lost_files or status.delivery is DeliveryState.REPLACED
         if has_frames_to_write and not is_replaced:
@@ -51,6 +55,7 @@ class LostDestinations:
         """Check the jobs that have changed since the last call, and correct their reports."""
         jobs, self._unchecked = self._unchecked, set()
         for job in filter(self.__contains__, jobs):
+            self._verdicts.publish_lost_destination(job)
             view = self._host.views.job(job, shares=False)
             if view is not None and view.delivery.state in UNDER_WAY:
                 count = view.delivery.frames

@@ -14,6 +14,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.delivery import Destination
 from mesh.model.frames import FrameSet, format_frames, parse_ranges
 from mesh.model.ids import Digest, JobId
+from mesh.model.verdict import Doubt
 from mesh.services.delivery.place import Place, existing_of
 
 
@@ -90,7 +91,7 @@ class DeliveryRecord:
     """Frames with a file that an update was not allowed to replace. They are neither written nor due."""
     package: PackageOrder | None = None
     held: str = ""
-    """Frames with a file that was written while the node was off. They stay due, and no file time can release them."""
+    """Frames with a file that was written while the node was off. No file time can release them. They stay due, unless the job had finished."""
 
     OMITTED_IF_EMPTY = ("held",)
 
@@ -98,6 +99,11 @@ class DeliveryRecord:
     def pattern(self) -> OutputPattern:
         """The place's pattern, with the extra files of each frame."""
         return replace(self.place.pattern, others=self.destination.beside)
+
+    @property
+    def doubt(self) -> Doubt | None:
+        is_changed = self.held and any(map(frames_in(self.written).__contains__, frames_in(self.held)))
+        return Doubt.CHANGED_WHILE_OFF if is_changed else None
 
     def chosen(self, frames: Sequence[int]) -> Sequence[int]:
         """Those of the job's `frames` that belong in this place."""
@@ -221,6 +227,8 @@ class DeliveryRecord:
             outdated |= old.due(frames).difference(frames_in(old.incomplete))
         held = set(frames_in(old.held))
         decided = held.intersection(self.chosen(frames)) if new.overwrite or new.skip_existing else set()
+        if new.overwrite:
+            taken_back |= decided
         if new.skip_existing:
             outdated -= decided
         has_flag = new.overwrite or new.skip_existing or new.update

@@ -107,7 +107,7 @@ class Deliveries:
         for mount in {record.place.mount for record in stored.values()}:  # 0.4.0 has them only there
             self._drives.remember_unless_forgotten(mount)
         self._successions = Successions(self._depot, self._deliverers, self._install, self.verdicts.inherit)
-        self._lost = LostDestinations(host, self._deliverers)
+        self._lost = LostDestinations(host, self._deliverers, self.verdicts)
         self._dispatcher = Dispatcher(
             self._depot,
             self._deliverers,
@@ -140,6 +140,7 @@ class Deliveries:
             destination_drive=current_mount(place.real_folder, place.mount, mounts),
             frames_delivered=written,
             overwritten=format_frames(deliverer.record.overwritten()),
+            doubt=deliverer.record.doubt,
         )
 
     def replacement(self, job: JobId) -> JobId | None:
@@ -171,6 +172,14 @@ class Deliveries:
 
     async def on_disk(self, job: JobId) -> FilesOnDisk:
         return await self.verdicts.on_disk(job, self.detail(job, 0))
+
+    async def check_written(self, job: JobId) -> None:
+        """An update has found files that are not the job's. If they were written while the node was off, it loses its check mark."""
+        if (deliverer := self._deliverers.get(job)) and deliverer.state() is DeliveryState.DELIVERED:
+            with trio.move_on_after(DISK_SECONDS), suppress(OSError, MeshError):
+                await deliverer.check_written()
+            await deliverer.try_to_save()
+            await self.verdicts.review()
 
     # --- choosing a destination -----------------------------------------------------------------------
 

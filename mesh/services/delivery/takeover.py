@@ -73,11 +73,6 @@ class Takeovers:
                 EditJobRegister(job, EditName.OVERWRITTEN, number=int(view.state is JobState.DONE))
             )
 
-    def mark_forgotten_overwritten(self, job: JobId) -> None:
-        """Like `mark_overwritten`, for a job that has no deliverer to report its loss."""
-        self._verdicts.publish_loss(job)
-        self.mark_overwritten(job)
-
     def _wake(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
         """Returns those that still have something to lose or to gain."""
         woken = [

@@ -21,6 +21,7 @@ from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.resaves import Resaves
 from mesh.model.ids import JobId
 from mesh.model.manifest import Manifest
+from mesh.model.verdict import Doubt
 from mesh.sched.events import EditJobRegister
 from mesh.sched.ledger.submitter_report import Cause, SubmitterFindings
 from mesh.services.delivery.deliverer import Deliverer
@@ -235,21 +236,24 @@ class VerdictTracker:
             cause, name = (old.cause, old.name) if found is None else self._cause(job, found)
             has_lost = bool(deliverer.record.overwritten()) if deliverer else old.lost_files
             in_shot = self.versions.of(job)
-            new = SubmitterFindings(has_lost, in_shot.newer if in_shot else old.newer, cause, name)
+            doubt = deliverer.record.doubt if deliverer else old.doubt
+            new = SubmitterFindings(has_lost, in_shot.newer if in_shot else old.newer, cause, name, doubt)
             if new != old:
-                self._host.feed(
-                    EditJobRegister(job, EditName.VERDICT, number=int(new.lost_files), words=new.words)
-                )
-                if cause and not old.cause and self._host.has_older_nodes():
-                    self._host.feed(EditJobRegister(job, EditName.OUTDATED, words=(name,)))
+                self._publish(job, new)
 
-    def publish_loss(self, job: JobId) -> None:
-        """A job without a delivery has lost files. That stands until the user gives it a destination again."""
+    def publish_lost_destination(self, job: JobId) -> None:
+        """That stands until the user gives the job a destination again."""
         self._traces.setdefault(job, None)
-        self._due.add(job)
-        self._host.feed(
-            EditJobRegister(job, EditName.VERDICT, number=1, words=self._views.findings(job).words)
-        )
+        self._publish(job, self._views.findings(job)._replace(doubt=Doubt.PLACE_UNKNOWN))
+
+    def _publish(self, job: JobId, new: SubmitterFindings) -> None:
+        old = self._views.findings(job)
+        if (new.lost_files, new.words) != (old.lost_files, old.words):
+            self._host.feed(
+                EditJobRegister(job, EditName.VERDICT, number=int(new.lost_files), words=new.words)
+            )
+            if new.cause and not old.cause and self._host.has_older_nodes():
+                self._host.feed(EditJobRegister(job, EditName.OUTDATED, words=(new.name,)))
 
     def _cause(self, job: JobId, found: Trace) -> tuple[Cause | None, str]:
         if found.replaced_by:

@@ -17,6 +17,7 @@ from pathlib import Path, PurePosixPath
 
 from mesh.api.convert import from_json, to_json
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.delivery import DeliveryState
 from mesh.model.status import JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.system import files
@@ -75,6 +76,8 @@ class WatchedJob:
             message = message or _why_cancelled(job)
         elif job.verdict is Verdict.CURRENT:
             state = WatchState.DONE
+        elif job.verdict is Verdict.RENDERED and job.doubt and job.delivery is DeliveryState.DELIVERED:
+            state, message = WatchState.DONE, job.verdict_reason
         counts = job.frames_total, job.frames_done, job.frames_delivered
         return cls(
             job.name,

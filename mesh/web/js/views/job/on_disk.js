@@ -32,6 +32,7 @@ export function diskReport(id, signal) {
     const lines = [
       ["Missing on disk", named(found.missing)],
       ["Edited on disk", named(found.edited)],
+      ["Existing files kept", named(found.kept)],
       ["Scene changed since", found.scene_changes.join(", ")],
     ].flatMap(([name, text]) => (text ? [h("div", {}, h("strong", {}, `${name}: `), text)] : []));
     const again = h("button", { onclick: () => (asked = Date.now()) }, "Check again");
