@@ -255,7 +255,7 @@ def test_an_update_does_not_wait_for_the_decision_about_a_held_job(film, shots):
     code, output = submit(film, shots, "--update")
 
     assert (code, film.files()) == (1, newer)
-    assert f"`mesh collect {job.short} --deliver --overwrite`" in output, output
+    assert f"mesh collect {job.short} --deliver --overwrite" in output, output
 
 
 def test_an_update_calls_a_kept_movie_by_its_name(film):
