@@ -63,8 +63,8 @@ class FrameEvidence:
             return kinds.frames_failed_everywhere(
                 job, count=count, machines=tuple(sorted(map(self._name, nodes)))
             )
-        node = nodes.pop()
-        if nodes or not any(share.buckets and share.node != node.hex() for share in status.shares):
+        node, view = nodes.pop(), self._node.jobs.job(job.id)  # some statuses are made without their shares
+        if nodes or view is None or not any(share.buckets and share.node != node for share in view.shares):
             return None
         frames = _frame_set(tried_on)
         return kinds.frames_failed_on_machine(job, node, count=count, frames=frames, machine=self._name(node))
