@@ -115,7 +115,7 @@ def test_a_finished_job_is_restored_rendered_again_and_resubmitted_on_a_phone(fa
 
     choose(page, "Resubmit…").get_by_label("Frames").fill("7-8")
     page.keyboard.press("Enter")
-    expect(page.locator("tbody .name .muted")).to_have_text(["Frames 7-8", "Frames 1-3"])
+    expect(page.locator("tbody .name .muted")).to_have_text(["Frames 1-3,7-8", "Frames 1-3"])
 
 
 def test_older_versions_are_folded_and_changes_on_disk_leave_the_verdict_alone(farm, pages, tmp_path):
