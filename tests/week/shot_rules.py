@@ -6,6 +6,7 @@ import json
 from collections import defaultdict
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
+from itertools import takewhile
 
 from tests.week.model import DESK, DETACH, PLATE, Job, Model, Request, Stamp, path_of
 from tests.week.routes import keys_of
@@ -130,8 +131,10 @@ def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Se
     if last.deleted or last.cancelled or any(job.successor for job in jobs):
         return
     asked = set(last.request.frames)
+    for job in takewhile(lambda job: not job.states_whole_shot, reversed(jobs)):
+        asked |= studio.model.owned(job, job.output.written)
     if not (frames == asked if last.states_whole_shot else frames >= asked):
-        yield f"{row['name']} has the frames {row['frames']}, but {last} has asked for {asked}"
+        yield f"{row['name']} has the frames {row['frames']}, but the requests up to {last} have asked for {asked}"
 
 
 def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Iterator[str]:

@@ -11,8 +11,9 @@ from tests.week.film_rules import settle
 from tests.week.film_shot_rules import check_film_shots
 from tests.week.film_steps import PLATES, edit, require, run, submit, update
 from tests.week.model import DESK
-from tests.week.shot_listing import STALE, listed_shots
+from tests.week.shot_listing import STALE, UP_TO_DATE, listed_shots
 from tests.week.steps import Step, step
+from tests.week.studio import content_of
 
 SHOT_STEPS: dict[str, Step] = {}
 shot_step = partial(step, steps=SHOT_STEPS)
@@ -25,7 +26,7 @@ def _own_shots(film: Film) -> list[str]:
     return [name for name in PLATES if own.issuperset(film.shots[name].files)]
 
 
-def _has_no_requests(film: Film) -> bool:
+def _is_at_rest(film: Film) -> bool:
     return all(job.state in ENDED for job in film.farm.clients[DESK].jobs())
 
 
@@ -74,6 +75,29 @@ def lose_frames(film: Film, shot: str, frames: Sequence[int]) -> None:
     require([f"version {version} has become version {found}"] * (found != version), "")
 
 
+def _collectable(film: Film) -> list[str]:
+    return [name for name in film.asked if film.shots[name].path(1) in film.rendered]
+
+
+@shot_step(4, shot=_collectable)
+def collect_shot(film: Film, shot: str) -> None:
+    """A name means the whole shot, whichever jobs have made its frames. The copy never mixes versions."""
+    asked, files, folder = film.asked[shot], film.files(), film.folder / f"copy{film.model.take}"
+    code, output = run(film, DESK, "collect", shot, "-o", folder / "frame.####.png")
+    stamps = [content_of(file.read_bytes()) for file in sorted(folder.glob("frame.*.png"))]
+    versions = {(stamp.version, stamp.plate_version, stamp.plate_take) for stamp in stamps}
+    require([f"it has mixed {stamps}"] * (len(versions) > 1), output)
+    if film.foreign & asked.files.keys():  # the name may mean the colleague's job
+        return
+    is_whole = [stamp.frame for stamp in stamps] == list(asked.frames)
+    require([f"it has exited with 0, but has written {stamps}"] * (not code and not is_whole), output)
+    rows = (row for row in listed_shots(film) if row["destination"].startswith(f"{film.folder}/out/{shot}/"))
+    if any(row["state"] == UP_TO_DATE for row in rows) and not film.retouched.keys() & asked.files.keys():
+        is_clean = all(film.is_clean(asked, stamp.frame, stamp, files) for stamp in stamps)
+        require([f"the shot is up to date, but it has written {stamps}"] * bool(code or not is_clean), output)
+    require(["it has changed the shot's own files"] * (film.files() != files), output)
+
+
 @shot_step(1)
 def expire_jobs(film: Film) -> None:
     """A shot outlives its jobs."""
@@ -83,12 +107,12 @@ def expire_jobs(film: Film) -> None:
     require(["no job has expired"] * bool(done and done <= {job.job for job in settle(film)}), "")
     for name, row in check_film_shots(film).items():
         was, now = ((one["state"], one["frames"], one["version"]) for one in (before[name], row))
-        require([f"{name} was {was}, and is {now}"] * (was[0] == "up-to-date" and was != now), "")
+        require([f"{name} was {was}, and is {now}"] * (was[0] == UP_TO_DATE and was != now), "")
 
 
 def _can_be_moved(film: Film) -> list[str]:
     """The frames of a drive stay where they are, and a colleague's records do not follow a project."""
-    can_move = not (film.drive or film.foreign or film.retouched) and _has_no_requests(film)
+    can_move = not (film.drive or film.foreign or film.retouched) and _is_at_rest(film)
     return ["", "hall", "yard"] * can_move
 
 
@@ -109,7 +133,7 @@ def move_project(film: Film, paused: str = "") -> None:
 
 
 def _can_be_restored(film: Film) -> list[str]:
-    return _own_shots(film) if _has_no_requests(film) else []
+    return _own_shots(film) if _is_at_rest(film) else []
 
 
 @shot_step(1, shot=_can_be_restored, paused=(False, True))

@@ -243,7 +243,8 @@ FILMS = {
     "expired_jobs": """
         update(only="hall")
         expire_jobs()
-        lose_frames(shot="hall", frames=(2,))""",
+        lose_frames(shot="hall", frames=(2,))
+        collect_shot(shot="hall")""",
     "watched_film": """
         update_by_watched_folder()
         edit(name="hall")
