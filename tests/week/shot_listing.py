@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import os
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
@@ -16,11 +16,13 @@ from pathlib import Path
 from mesh.config.paths import Paths
 from mesh.jobs.results.recipes import Records
 from mesh.model.frames import parse_frames
+from mesh.model.status import ENDED
 from tests.support.real_nodes import PATIENCE
 from tests.week.model import DESK
 from tests.week.studio import Studio, Violation
 
 UP_TO_DATE, STALE, UNCHECKED = "up-to-date", "stale", "unchecked"
+_CLAIM = "claim.json"
 
 
 def _answer(studio: Studio, *words: object) -> tuple[object, str]:
@@ -54,8 +56,11 @@ def frames_of(text: str) -> set[int]:
 def records(studio: Studio) -> dict[str, object]:
     """All that a check must leave alone: the jobs, the recipes, the claims and receipts, and the project with its hidden files."""
     client = studio.farm.clients[DESK]
-    found: dict[str, object] = {job.job: (job.state, job.frames, job.destination) for job in client.jobs()}
-    for path in (*_below(client.paths.owners), *_below(studio.folder)):
+    jobs = client.jobs()
+    found: dict[str, object] = {job.job: (job.state, job.frames, job.destination) for job in jobs}
+    # The node gives back the names of any other job that has written nothing, whenever it gets to that.
+    keeping = [job.job for job in jobs if job.frames_delivered or job.state not in ENDED]
+    for path in (*_below(client.paths.owners, keeping), *_below(studio.folder, keeping)):
         if not path.endswith(".log"):
             found[path] = _mark(path)
     for file in client.paths.recipes.glob("*.recipe"):
@@ -75,8 +80,11 @@ def _recipe(paths: Paths, job: str, _mark: object) -> object:
     return recipe and replace(recipe, inputs=tuple((file.name, file.path) for file in recipe.inputs))
 
 
-def _below(root: Path) -> Iterator[str]:
+def _below(root: Path, jobs: Collection[str]) -> Iterator[str]:
+    """All files, except backups and the claims of other jobs than these."""
     for folder, folders, names in os.walk(root):
+        if _CLAIM in names and json.loads(Path(folder, _CLAIM).read_bytes())["job"] not in jobs:
+            continue
         folders[:] = [name for name in folders if not name.startswith(".backup")]
         yield from (os.path.join(folder, name) for name in names)
 
