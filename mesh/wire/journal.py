@@ -217,6 +217,8 @@ class DiskCheckRequest(Message):
     """Asks a node for a `CheckupAnswer` that has only the lines about its disks. An older node does not answer."""
 
     number: Counter
+    only_time: bool = added(False)
+    """Asks for an answer without lines, and so spares the disks. It is sent only to nodes with `Feature.PROBLEMS`."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -7,6 +7,7 @@ import pytest
 import trio
 import trio.testing
 
+from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import NodeId
 from mesh.node.doctor import service
 from mesh.node.doctor.service import DisksUnknown, Doctor
@@ -89,3 +90,20 @@ def test_a_disk_that_hangs_is_reported_and_takes_no_thread_from_other_work():
     finally:
         recovered.set()
     assert [report.results[0].message for report in reports] == ["Its disk did not answer in time."] * 3
+
+
+def test_measuring_a_clock_touches_no_disk():
+    asker, asking = doctor_with_peer()
+    answerer, answering = doctor_with_peer()
+    asking.transport.send.side_effect = lambda _, request: answerer._listen(MessageReceived(PEER, request))
+    answering.transport.send.side_effect = lambda _, answer: asker._listen(MessageReceived(PEER, answer))
+    member = mock.Mock(node=PEER, meta=Meta(features=SUPPORTED))
+    with mock.patch.object(service, "check_disks") as check_disks:
+        assert run_without_waiting(asker._measure_clock, member) is not None
+    assert not check_disks.called
+
+
+def test_the_clock_of_an_earlier_release_is_not_measured_again():
+    doctor, node = doctor_with_peer()
+    member = mock.Mock(node=PEER, meta=Meta(features=SUPPORTED & ~Feature.PROBLEMS))
+    assert (run_without_waiting(doctor._measure_clock, member), sent(node)) == (None, [])

@@ -141,6 +141,8 @@ class Doctor:
             case AddressesFound(node=node) if node is not None:
                 self._beacon_at = trio.current_time()
                 self._beacon.set()
+            case MessageReceived(sender=sender, message=DiskCheckRequest(number=number, only_time=True)):
+                self._node.transport.send(sender, replace(_bare_answer([]), number=number))
             case MessageReceived(sender=sender, message=CheckupRequest() | DiskCheckRequest() as request):
                 asker = sender, type(request)
                 if self._tasks.is_running and asker not in self._askers and len(self._askers) < _MAX_ASKERS:
@@ -238,17 +240,7 @@ class Doctor:
             results = await trio.to_thread.run_sync(
                 list, checks, abandon_on_cancel=True, limiter=self._disk_thread
             )
-        return CheckupAnswer(
-            number=0,
-            lines=_lines(results),
-            received_ms=unix_ms(),
-            answered_ms=unix_ms(),
-            discovery_port=0,
-            hears_beacons=False,
-            has_seeds=False,
-            open_commands=("", "", ""),
-            reached=None,
-        )
+        return _bare_answer(results)
 
     async def _hears_beacons(self) -> bool:
         """Only listens. Every node sends a beacon at a fixed interval."""
@@ -325,11 +317,13 @@ class Doctor:
         return Examination(member, asked.answer, reached, clock)
 
     async def _measure_clock(self, member: Member) -> Offset | None:
-        """The disk check is the cheapest request whose answer has the time."""
+        """An older release is not asked, because it would write a test file to its disks for every answer."""
         if member.node == self._node.me:
             return 0.0, 0.0
+        if not member.meta.features & Feature.PROBLEMS:
+            return None
         sent_ms = unix_ms()
-        asked = await self._ask(member, DiskCheckRequest(secrets.randbits(60)))
+        asked = await self._ask(member, DiskCheckRequest(secrets.randbits(60), only_time=True))
         return clock_offset(sent_ms, asked.answer, asked.received_ms) if asked.answer else None
 
     async def examine_disks(self, node: NodeId) -> DoctorReport:
@@ -357,6 +351,21 @@ class Doctor:
         finally:
             del self._asked[member.node, request.number]
         return asked
+
+
+def _bare_answer(results: list[CheckResult]) -> CheckupAnswer:
+    """Return an answer that has the time and these results, and nothing about the network."""
+    return CheckupAnswer(
+        number=0,
+        lines=_lines(results),
+        received_ms=unix_ms(),
+        answered_ms=unix_ms(),
+        discovery_port=0,
+        hears_beacons=False,
+        has_seeds=False,
+        open_commands=("", "", ""),
+        reached=None,
+    )
 
 
 def _lines(results: list[CheckResult]) -> tuple[CheckupLine, ...]:
