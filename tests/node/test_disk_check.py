@@ -107,3 +107,15 @@ def test_the_clock_of_an_earlier_release_is_not_measured_again():
     doctor, node = doctor_with_peer()
     member = mock.Mock(node=PEER, meta=Meta(features=SUPPORTED & ~Feature.PROBLEMS))
     assert (run_without_waiting(doctor._measure_clock, member), sent(node)) == (None, [])
+
+
+def test_clones_and_clocks_are_checked_again_while_the_check_of_the_settings_hangs():
+    doctor, _ = doctor_with_peer()
+    doctor._settings.check, doctor._clocks.check = trio.sleep_forever, mock.AsyncMock()
+
+    async def watch():
+        with trio.move_on_after(10 * service._WATCH_SECONDS):
+            await doctor.run()
+
+    run_without_waiting(watch)
+    assert doctor._clocks.check.await_count > 1

@@ -114,7 +114,8 @@ class Doctor:
         before = self.problems()
         await self._clones.check_suspected()
         await self._clocks.check()
-        await self._settings.check()
+        with trio.move_on_after(_WATCH_SECONDS):  # a template may name a drive that hangs
+            await self._settings.check()
         if self.problems() != before:
             self._node.revision.bump()
 
