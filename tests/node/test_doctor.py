@@ -24,6 +24,7 @@ from mesh.identity.renewal import sign_own
 from mesh.model.features import SUPPORTED
 from mesh.model.pools import POOL_WORKER
 from mesh.model.problems.actions import JobRef
+from mesh.model.problems.kinds import drives, requests
 from mesh.model.problems.kinds.job_results import frames_failed
 from mesh.model.status import NodeState
 from mesh.node.doctor import local
@@ -291,6 +292,14 @@ def test_a_problem_that_only_one_machine_has_travels_without_its_details():
     (result,) = for_asker([], [problem])
     assert (result.message, result.severity) == ("hall (0000-0000): 2 frames failed.", "warning")
     assert "mesh retry" not in result.fix
+
+
+def test_a_mount_point_does_not_travel():
+    job, mount = JobRef(bytes(32), "hall"), "/mnt/client"
+    problems = [kind(drives.drive_at(mount)) for kind in (drives.absent, drives.swapped, drives.silent)]
+    problems += [kind(job, mount=mount) for kind in (requests.drive_absent, requests.other_drive)]
+    results = for_asker([], problems)
+    assert (len(results), mount in str(results)) == (5, False)
 
 
 @pytest.mark.parametrize(("hours_unseen", "kind"), [(3, "machine-reinstalled"), (1, "machine-lost")])

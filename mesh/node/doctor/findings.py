@@ -99,9 +99,16 @@ def for_asker(checked: Sequence[CheckResult], own: Iterable[Problem]) -> list[Ch
     for problem in own:
         if problem.subject.kind not in (SubjectKind.MACHINE, SubjectKind.FARM):
             # The sentence may name a path, and the fixes work only here.
-            message = f"{_label(problem.subject)}: {problem.short.rstrip('.')}."
             fix = "Run `mesh doctor --local` on that machine for the details."
-            in_brief.append(replace(result_of(problem), message=message, fix=fix))
+            in_brief.append(replace(result_of(problem), message=_without_paths(problem), fix=fix))
         elif problem.kind not in _KNOWN_TO_ASKER:
             of_machine.append(problem)
     return [*merged(checked, of_machine), *in_brief]
+
+
+def _without_paths(problem: Problem) -> str:
+    """A drive is named by its mount point, also in the short form of a request that waits for it."""
+    if problem.subject.kind == SubjectKind.DRIVE:
+        return "A drive that its jobs need is not available."
+    brief = "It waits for a drive" if "mount" in problem.facts else problem.short.rstrip(".")
+    return f"{_label(problem.subject)}: {brief}."
