@@ -32,7 +32,7 @@ from mesh.node.doctor.clocks import clock_offset
 from mesh.node.doctor.clones import CloneWatch
 from mesh.node.doctor.farm import Examination, FarmComparison
 from mesh.node.doctor.findings import for_asker
-from mesh.node.status.machine_problems import machine_problems
+from mesh.node.status.machine_problems import machine_problems, newest_by_name
 from mesh.node.status.network_problems import offline_problem
 from mesh.system import sandbox
 from mesh.system.confined import Confined
@@ -317,6 +317,6 @@ def test_a_namesake_that_ran_beside_a_machine_has_not_replaced_it(hours_unseen, 
     ) = []
 
     async def kinds():
-        return [problem.kind for problem in machine_problems(node, old)]
+        return [problem.kind for problem in machine_problems(node, old, newest_by_name(node.roster.standing))]
 
     assert trio.run(kinds) == [kind]

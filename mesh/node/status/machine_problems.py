@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
 import trio
@@ -21,6 +21,7 @@ from mesh.node.membership.renewal import certificate_problem
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
 from mesh.node.status.network_problems import offline_problem
+from mesh.roster.standing import RosterState
 from mesh.sched.trust.bans import evidence_of
 from mesh.sites.diagnosis import Diagnosis, diagnose
 
@@ -28,7 +29,14 @@ _DEATH_NEWS_MS = 120_000
 """Gossip's last news of a member is that of its death, which comes up to this long after it has stopped."""
 
 
-def machine_problems(node: Node, member: Member) -> Iterator[Problem]:
+def newest_by_name(standing: RosterState) -> dict[str, NodeId]:
+    """Return the member that was admitted last under each name."""
+    in_order = sorted(standing.admitted.items(), key=lambda item: item[1].at_ms)
+    return {admission.name: node for node, admission in in_order if node not in standing.removed}
+
+
+def machine_problems(node: Node, member: Member, newest: Mapping[str, NodeId]) -> Iterator[Problem]:
+    """`newest` is the result of `newest_by_name`, which would be too slow to make for each member."""
     if node.directory.is_removed(member.node):
         return
     machine = machines.machine_subject(member.node, member.name)
@@ -36,7 +44,7 @@ def machine_problems(node: Node, member: Member) -> Iterator[Problem]:
     if problem := key_problem(node, member):
         yield problem
     if not member.is_online:
-        if problem := _absence(node, member):
+        if problem := _absence(node, member, newest):
             yield problem
         return
     if member.quarantined:
@@ -83,9 +91,9 @@ def diagnosis_of(node: Node, member: Member) -> Diagnosis | None:
     return diagnosis and replace(diagnosis, here=node.config.name)
 
 
-def _absence(node: Node, member: Member) -> Problem | None:
+def _absence(node: Node, member: Member, newest: Mapping[str, NodeId]) -> Problem | None:
     may_manage = node.identity.may(Right.MANAGE)
-    if successor := _successor(node, member):
+    if successor := _successor(node, member, newest):
         return machines.reinstalled(
             machines.machine_subject(member.node, member.name),
             successor=machines.machine_subject(successor, member.name),
@@ -94,7 +102,7 @@ def _absence(node: Node, member: Member) -> Problem | None:
     return offline_problem(member, diagnosis_of(node, member), may_manage=may_manage)
 
 
-def _successor(node: Node, member: Member) -> NodeId | None:
+def _successor(node: Node, member: Member, newest: Mapping[str, NodeId]) -> NodeId | None:
     """Return a member of the same name that joined after this one was last seen. Namesakes that ran together do not count."""
     standing = node.roster.standing
     own = standing.admitted.get(member.node)
@@ -102,7 +110,6 @@ def _successor(node: Node, member: Member) -> NodeId | None:
         return None
     seen_ms = time.time_ns() // 1_000_000 - round((member.seen or 0) * 1000) - _DEATH_NEWS_MS
     latest_ms = max(own.at_ms, member.boot, 0 if member.seen is None else seen_ms)  # a boot is a time of day
-    for other, admission in standing.admitted.items():
-        if admission.name == member.name and admission.at_ms > latest_ms and other not in standing.removed:
-            return other
-    return None
+    other = newest.get(member.name)
+    admission = None if other is None else standing.admitted.get(other)
+    return other if admission is not None and admission.at_ms > latest_ms else None

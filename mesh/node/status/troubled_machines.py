@@ -10,7 +10,7 @@ from mesh.gossip import events as gossip
 from mesh.model.ids import NodeId
 from mesh.model.problems.problem import Problem
 from mesh.node.runtime import Node
-from mesh.node.status.machine_problems import machine_problems
+from mesh.node.status.machine_problems import machine_problems, newest_by_name
 from mesh.node.status.network_problems import site_problems
 from mesh.roster.roster import RosterChanged
 
@@ -23,6 +23,7 @@ class TroubledMachines:
     def __init__(self, node: Node) -> None:
         self._node = node
         self._watched: set[NodeId] = set()
+        self._newest: dict[str, NodeId] = {}
         self._scan_at = -math.inf
         self._lists_absent = False
         self._has_lost_site = False
@@ -32,7 +33,7 @@ class TroubledMachines:
         node, found = self._node, list[Problem]()
         members, self._watched = self._members_to_examine(), set()
         for member in sorted(members, key=lambda member: (member.name, member.node)):
-            if problems := list(machine_problems(node, member)):
+            if problems := list(machine_problems(node, member, self._newest)):
                 self._watched.add(member.node)
                 found += problems
         self._has_lost_site |= any(member.out_of_reach for member in members)
@@ -44,6 +45,7 @@ class TroubledMachines:
         node, now = self._node, trio.current_time()
         if now >= self._scan_at or self._lists_absent != node.absences.has_waited:
             self._scan_at, self._lists_absent = now + _SCAN_SECONDS, node.absences.has_waited
+            self._newest = newest_by_name(node.roster.standing)
             return list(node.absences.everyone())
         wanted = {node.me, *self._watched, *node.core.scheduler.bans.banned}
         return list(filter(None, map(node.absences.view, wanted)))
