@@ -32,7 +32,7 @@ from mesh.node.doctor.clocks import clock_offset
 from mesh.node.doctor.clones import CloneWatch
 from mesh.node.doctor.farm import Examination, FarmComparison
 from mesh.node.doctor.findings import for_asker
-from mesh.node.status.machine_problems import machine_problems, newest_by_name
+from mesh.node.status.machine_problems import _job_ref, machine_problems, newest_by_name
 from mesh.node.status.network_problems import offline_problem
 from mesh.system import sandbox
 from mesh.system.confined import Confined
@@ -320,3 +320,11 @@ def test_a_namesake_that_ran_beside_a_machine_has_not_replaced_it(hours_unseen, 
         return [problem.kind for problem in machine_problems(node, old, newest_by_name(node.roster.standing))]
 
     assert trio.run(kinds) == [kind]
+
+
+@pytest.mark.parametrize(("is_removed", "where"), [(False, "ada or an admin node"), (True, "an admin node")])
+def test_lifting_a_ban_is_not_left_to_a_removed_machine(is_removed, where):
+    node = Mock()
+    node.rights.steers.return_value = False
+    node.directory.node_name.return_value, node.directory.is_removed.return_value = "ada", is_removed
+    assert _job_ref(node, bytes(32)).where == where

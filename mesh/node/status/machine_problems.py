@@ -20,6 +20,7 @@ from mesh.model.status import NodeState, Stage
 from mesh.node.membership.renewal import certificate_problem
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
+from mesh.node.status.job_context import JobContext
 from mesh.node.status.network_problems import offline_problem
 from mesh.roster.standing import RosterState
 from mesh.sched.trust.bans import evidence_of
@@ -70,9 +71,11 @@ def _job_ref(node: Node, job: JobId) -> JobRef:
     ref, view = JobRef(job, node.directory.job_name(job)), node.core.scheduler.views.job(job, shares=False)
     if view is None or view.submitter == node.me:
         return ref
-    submitter = node.directory.node_name(view.submitter)
-    where = "" if node.rights.steers(view.submitter) else f"{submitter} or an admin node"
-    return replace(ref, where=where, is_own=False)
+    names = node.directory
+    context = JobContext(
+        names.node_name, lambda _job: None, steers=node.rights.steers, removed=names.is_removed
+    )
+    return replace(ref, where=context.steered_on(view.submitter), is_own=False)
 
 
 def key_problem(node: Node, member: Member) -> Problem | None:
