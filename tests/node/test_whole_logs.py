@@ -9,16 +9,20 @@ import trio
 import trio.testing
 
 from mesh.blocks.store import BlockStore
+from mesh.cli.following.running_output import news
 from mesh.config.load import load_config
 from mesh.config.settings import CacheConfig
 from mesh.engines.hosting.unit_output import UnitOutput
+from mesh.engines.protocol import MAX_FRAME_LOG
 from mesh.errors import MeshError
 from mesh.model.attempts import attempt_id
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.units import Unit
 from mesh.node.previews.log_source import LogSource
+from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.rendering.whole_logs import WholeLogs
 from mesh.node.storage.free_space import FreeSpaceMonitor
+from mesh.services.previews.logs import _as_text
 from mesh.system import resources
 from mesh.wire.logs import RunningLogRequest, WholeLogRequest
 from mesh.wire.previews import LiveLogRequest
@@ -165,3 +169,21 @@ def test_a_request_is_answered_even_if_the_disk_hangs():
     source._node.whole_logs.read = lambda _job, _attempt: trio.Event().wait()
     with pytest.raises(MeshError, match="the disk does not answer"):
         trio.run(source.whole, ME, JOB, b"", clock=trio.testing.MockClock(autojump_threshold=0))
+
+
+@pytest.mark.parametrize("line", ["{} ████\n", "\x1b[32m{}\x1b[0m\r\n"])
+def test_a_follower_gets_only_what_is_new_wherever_a_long_output_is_cut(line):
+    node = Mock()
+    executor = Mock(_running={})
+    node.rendering.running_log = lambda *arguments: RenderExecutor.running_log(executor, *arguments)
+
+    def polled(output):
+        executor.host.log_of.return_value = output
+        tail = LogSource(node, Mock())._tail(bytes(32), 1)
+        assert len(tail) <= MAX_FRAME_LOG
+        return _as_text(tail)
+
+    output = "".join(map(line.format, range(3000)))
+    for length in range(20):
+        added = "x" * length + "\n"
+        assert news(polled(output), polled(output + added)) == added

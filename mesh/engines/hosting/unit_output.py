@@ -11,14 +11,27 @@ import re
 import trio
 
 from mesh.config.settings import MAX_LOG_SIZE
-from mesh.engines.protocol import LOG_MARK, SCENE_OPENED
+from mesh.engines.protocol import LOG_MARK, MAX_FRAME_LOG, SCENE_OPENED
 from mesh.model.words import size
 
 _MARK = re.compile(re.escape(LOG_MARK) + rb"(\d{1,20}|%b)\x1f" % SCENE_OPENED.encode())
 _MAX_MARK_BYTES = len(LOG_MARK) + 21
+_UP_TO_LINE_END = re.compile(r"\A[^\r\n]*(\r\n?|\n)")
 _NOTICE_BYTES = 100
 _REPEATED_OPENING_BYTES = 16 << 10
 """How much of the output from opening a scene is repeated in the logs of later units."""
+
+
+def end_of_output(text: str) -> str:
+    """Return at most `MAX_FRAME_LOG` bytes, from the start of a line if there is one.
+
+    A follower finds what is new by the overlap of two such texts. Half a character or colour code would overlap with nothing.
+    """
+    data = text.encode()
+    if len(data) <= MAX_FRAME_LOG:
+        return text
+    end = data[-MAX_FRAME_LOG:].decode(errors="ignore")
+    return _UP_TO_LINE_END.sub("", end) or end
 
 
 class BoundedLog:

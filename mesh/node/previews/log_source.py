@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import trio
 
-from mesh.engines.protocol import MAX_FRAME_LOG
 from mesh.model.features import Feature
 from mesh.model.ids import JobId, NodeId
 from mesh.node.previews.errors import PreviewFailed
@@ -73,7 +72,7 @@ class LogSource:
         return self._tail(request.job, request.frame if isinstance(request, RunningLogRequest) else None)
 
     def _tail(self, job: JobId, frame: int | None) -> bytes:
-        return self._node.rendering.running_log(job, frame).encode()[-MAX_FRAME_LOG:]
+        return self._node.rendering.running_log(job, frame).encode()
 
     async def _read(self, asker: NodeId, request: WholeLogRequest) -> bytes:
         with trio.move_on_after(_DISK_SECONDS):

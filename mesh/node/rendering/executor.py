@@ -33,6 +33,7 @@ from mesh.engines.hosting.hosts import EngineHosts
 from mesh.engines.hosting.open_jobs import build_of
 from mesh.engines.hosting.renderer import discard
 from mesh.engines.hosting.series import scene_folder
+from mesh.engines.hosting.unit_output import end_of_output
 from mesh.engines.payloads.inputs import MAX_INPUT_BYTES, input_name
 from mesh.engines.reuse import FindEarlier
 from mesh.engines.work import FinishSums, SumSamples
@@ -196,9 +197,8 @@ class RenderExecutor:
     def running_log(self, job: JobId, frame: int | None = None) -> str:
         """Return the end of the output of the renderers that are working on a job, or on one of its frames."""
         of_job = (running for running in self._running.values() if running.job == job)
-        return self.host.log_of(
-            {running.attempt for running in of_job if frame in (None, running.unit.frame)}
-        )
+        attempts = {running.attempt for running in of_job if frame in (None, running.unit.frame)}
+        return end_of_output(self.host.log_of(attempts))
 
     def processes(self) -> list[psutil.Process]:
         """Return the processes of all renderers, including those of live views."""
