@@ -88,17 +88,21 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "jobs": ("mesh.cli.jobs.listing", "jobs", "List jobs, optionally filtered."),
     "shots": ("mesh.cli.jobs.shots", "shots", "Show whether each shot is up to date."),
     "show": ("mesh.cli.jobs.actions", "show", "Show a job's progress, nodes and failures."),
-    "collect": ("mesh.cli.jobs.collect", "collect", "Download a job's frames to this machine."),
+    "collect": (
+        "mesh.cli.jobs.collect",
+        "collect",
+        "Download the frames of a shot or a job to this machine.",
+    ),
     "bake": ("mesh.cli.rendering.bake", "bake", "Bake the simulations of a .blend file on the farm."),
     "encode": (
         "mesh.cli.rendering.encode",
         "encode",
-        "Encode a job's frames, a folder of images or a package as a movie.",
+        "Encode a shot, a job, a film, a folder of images or a package as a movie.",
     ),
     "package": (
         "mesh.cli.rendering.package",
         "package",
-        "Make a DCP or an IMF package from a job, a folder of images or a movie.",
+        "Make a DCP or an IMF package from a shot, a job, a folder of images or a movie.",
     ),
     "verify": ("mesh.cli.jobs.verify", "verify", "Check a DCP, an IMF package or a job's archive."),
     "cancel": (

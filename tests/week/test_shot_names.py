@@ -140,6 +140,7 @@ def test_lost_files_come_back_from_every_job_of_the_shot(film):
     film.delete("out/hall/hall.0001.png")
     film.delete("out/hall/hall.0004.png")
     assert encode(film, "hall")[::2] == (0, whole)
+    assert "changed since" not in succeed(film, "show", "cut.mp4")
     succeed(film, "collect", "hall", "--deliver")
     until(film, lambda: delivered(film) == whole)
 

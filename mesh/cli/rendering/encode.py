@@ -34,7 +34,6 @@ from mesh.jobs.shots.movie_source import named_source
 from mesh.jobs.spec.job_spec import SHARED
 from mesh.jobs.spec.parts import check_look, look_of
 from mesh.media.codecs import HOW_TO_INSTALL, Container, codec_version
-from mesh.media.description import SourceOverrides
 from mesh.media.sound.plans import movie_sound
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
@@ -138,10 +137,10 @@ def encode(
         elif is_film:
             from mesh.cli.rendering.film import film_frames  # it loads the planner
 
-            found, least_code = film_frames(client, Path(source), frames, wish.overrides)
+            found, least_code = film_frames(client, Path(source), frames, wish)
             found = _with_options(found, wish, given["view"])
         else:
-            found = _from_name(client, source, frames, wish.overrides, may_wait=not detach)
+            found = _from_name(client, source, frames, wish, may_wait=not detach)
             found = _with_options(found, wish, given["view"])
         wish = checked_movie(found, wish if images else _with_assumed_rate(found, wish))
         is_old = warn_if_not_final(client, found) or is_film
@@ -183,13 +182,17 @@ def _with_options(source: FrameSource, wish: MovieWish, view: str | None) -> Fra
     return with_look(source, wish.look, is_view_chosen=view is not None, variables=os.environ)
 
 
-def _from_name(
-    client: Client, source: str, frames: str, overrides: SourceOverrides, *, may_wait: bool
-) -> FrameSource:
+def _from_name(client: Client, source: str, frames: str, wish: MovieWish, *, may_wait: bool) -> FrameSource:
     on_wait = report_wait if may_wait else None
     try:
         return named_source(
-            client, source, frames, scratch=scratch_folder, overrides=overrides, on_wait=on_wait
+            client,
+            source,
+            frames,
+            scratch=scratch_folder,
+            overrides=wish.overrides,
+            look=wish.look,
+            on_wait=on_wait,
         )
     except RefusedByNode as error:
         if error.details["kind"] != "UnknownJob" or not Path(source).is_file():

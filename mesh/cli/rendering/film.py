@@ -12,6 +12,7 @@ from mesh.cli.shared.common import telling
 from mesh.control.client import Client
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.checking import ShotCheck
 from mesh.jobs.results.recipes import Records
@@ -21,7 +22,7 @@ from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.shots.movie_source import source_of_files
 from mesh.jobs.shots.whole import ShotIncomplete, WholeShot, whole_shot
-from mesh.media.description import SourceOverrides
+from mesh.model.look import Look
 from mesh.model.problems.fix import command_line
 from mesh.model.shots import ShotState, ShotStatus
 from mesh.model.words import harmless, listed
@@ -34,9 +35,7 @@ class FilmIncomplete(MeshError):
     exit_code = ExitCode.FRAMES_FAILED
 
 
-def film_frames(
-    client: Client, file: Path, frames: str, overrides: SourceOverrides
-) -> tuple[FrameSource, ExitCode]:
+def film_frames(client: Client, file: Path, frames: str, wish: MovieWish) -> tuple[FrameSource, ExitCode]:
     """Return the film's frames, and the exit code for a movie of them. Raises FilmIncomplete, BadJobFile and NoMovieFrames."""
     jobs = client.status().jobs
     caller = Caller(client.paths, lambda _spec: nullcontext(client), working=telling)
@@ -58,9 +57,11 @@ def film_frames(
             click.echo(harmless(f"Warning: {_why_not_current(row, update)}"), err=True)
     if incomplete:
         raise FilmIncomplete(film=file.name, shots=listed(incomplete))
+    for shot in shots:
+        shot.needs_light = wish.look != Look()
     with telling("Reading the shots."):
-        sources = [source_of_files(client, shot, scratch_folder(), overrides) for shot in shots]
-    return joined_shots(file.stem, sources, frames), code
+        sources = [source_of_files(client, shot, scratch_folder(), wish.overrides) for shot in shots]
+    return joined_shots(file.stem, sources, frames, wish.overrides), code
 
 
 def _finished_shot(client: Client, row: ShotStatus, history: ShotHistory | None, update: str) -> WholeShot:

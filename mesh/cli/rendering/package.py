@@ -101,7 +101,13 @@ def _is_path(source: str) -> bool:
 
 
 def _checked(request: PackageRequest, client: Client | None) -> CheckedPackage:
-    find = partial(named_source, scratch=scratch_folder, overrides=request.overrides, on_wait=report_wait)
+    find = partial(
+        named_source,
+        scratch=scratch_folder,
+        overrides=request.overrides,
+        look=request.look,
+        on_wait=report_wait,
+    )
     with telling("Checking the frames and the sound."):
         checked = check_package(request, client, variables=os.environ, find_frames=find)
     source = checked.source

@@ -7,8 +7,11 @@ from dataclasses import replace
 from pathlib import PurePath
 
 from mesh.engines.movie_options import frame_name
+from mesh.jobs.kinds.movie.describing import describe_images
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames
 from mesh.jobs.results.collection import select_frames
+from mesh.media.description import SourceOverrides
+from mesh.media.settings import ViewTransform
 from mesh.scenes.pack import SceneFile as LocalFile
 
 _MUST_AGREE: dict[str, Callable[[FrameSource], Hashable]] = {
@@ -18,13 +21,17 @@ _MUST_AGREE: dict[str, Callable[[FrameSource], Hashable]] = {
 }
 
 
-def joined_shots(name: str, shots: Sequence[FrameSource], chosen: str = "") -> FrameSource:
+def joined_shots(
+    name: str, shots: Sequence[FrameSource], chosen: str, overrides: SourceOverrides
+) -> FrameSource:
     """Each shot consists of files. The film's frames are numbered from 1, and `chosen` selects among those.
 
     Raises NoMovieFrames, BadFrameSet and NoneOfItsFrames.
     """
     if not shots:
         raise NoMovieFrames(name=name, reason="it has no shots")
+    if any(shot.descriptions for shot in shots):
+        shots = [shot if shot.descriptions else _without_view(shot, overrides) for shot in shots]
     first = shots[0]
     for shot in shots:
         shot.check()
@@ -52,6 +59,13 @@ def joined_shots(name: str, shots: Sequence[FrameSource], chosen: str = "") -> F
             for at, frame in enumerate(frames)
         ),
         descriptions=tuple(dict.fromkeys(found for shot in shots for found in shot.descriptions)),
+        fetched=frozenset(file for shot in shots for file in shot.fetched),
         whole=(1, len(files)),
         warnings=tuple(dict.fromkeys(warnings)),
     )
+
+
+def _without_view(shot: FrameSource, overrides: SourceOverrides) -> FrameSource:
+    """A movie has one view. If that of any shot is not known, all are read as a folder's images are, and take --view."""
+    descriptions = describe_images([file.local for file in shot.files], overrides)
+    return replace(shot, view=ViewTransform(), config_files=(), descriptions=descriptions)

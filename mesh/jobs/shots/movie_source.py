@@ -32,6 +32,7 @@ from mesh.model.status import JobState
 from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile as LocalFile
 
+_NO_LOOK = Look()
 _LOST_VIEW = "the scene's view transform has left the farm with its jobs. Choose a view with --view or --ocio"
 
 
@@ -44,10 +45,12 @@ def named_source(
     overrides: SourceOverrides = NO_OVERRIDES,
     is_private: bool = False,
     on_wait: Callable[[str], None] | None = None,
+    look: Look = _NO_LOOK,
 ) -> FrameSource:
     """Like `job_frames`, but a name means the whole shot. The other arguments are those of `source_of_files`.
 
     A shot of several jobs needs all its frames first. `on_wait` is told about those that still render. Without it they are refused.
+    The `look` is not applied here, but it decides which of the built-in renderer's files are read.
     """
     shot = named_frames(client, text, frames, may_name_paths=not is_private)
     if shot is None:
@@ -55,6 +58,7 @@ def named_source(
     if job := shot.only_job:
         source = job_frames(client, job.id, shot.selection(job, shot.frames))
         return replace(source, whole=(shot.all_frames[0], shot.all_frames[-1]))
+    shot.needs_light = look != _NO_LOOK
     shot.check_complete(is_finished=on_wait is None)
     if on_wait and shot.unfinished:
         on_wait(f"Waiting for {frames_in_words(shot.unfinished)} of {shot.name}.")
@@ -82,12 +86,15 @@ def source_of_files(
         paths |= _fetch(client, shot, take, frames, work)
     if lacking := [frame for frame in shot.frames if frame not in paths]:
         raise shot.incomplete(lacking)
+    fetched = frozenset(path for path in paths.values() if path.is_relative_to(work))
     if is_private or (scene is not None and not _needs_view(shot, scene)):
-        return with_files(shot, scene, paths)
+        return replace(with_files(shot, scene, paths), fetched=fetched)
     descriptions = describe_images([paths[frame] for frame in shot.frames], overrides)
     first = descriptions[0]
     scene = scene or FrameSource(shot.name, (), Picture(*first.size), first.rate)
-    return replace(with_files(shot, scene, paths), view=ViewTransform(), descriptions=descriptions)
+    return replace(
+        with_files(shot, scene, paths), view=ViewTransform(), descriptions=descriptions, fetched=fetched
+    )
 
 
 def _needs_view(shot: WholeShot, scene: FrameSource) -> bool:
@@ -127,7 +134,8 @@ def picture_ending(shot: WholeShot) -> str:
     """Of the file that a movie shows. A PNG of the built-in renderer has the shot's look, so it is preferred."""
     if shot.renderer_files:
         return shot.renderer_files[0][1:]
-    return ".exr" if shot.newest.endings == (".exr",) else ".png"
+    endings = shot.newest.endings
+    return ".exr" if endings == (".exr",) or (shot.needs_light and ".exr" in endings) else ".png"
 
 
 def delivered_picture(shot: WholeShot, frame: int) -> DeliveredFile | None:

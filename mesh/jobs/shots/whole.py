@@ -82,6 +82,8 @@ class WholeShot:
         self.version, self.newest = history.current, history.newest_job
         self._records, self._may_name_paths = records.without_volumes(), may_name_paths
         self._files: dict[int, tuple[DeliveredFile, ...]] = {}
+        self.needs_light = False
+        """Whether a movie applies a view of its own, so that the built-in renderer's PNG files are of no use."""
         self.all_frames = stated or self._frames_still_wanted()
         self.frames = select_frames(self.name, self.all_frames, chosen) if chosen else self.all_frames
         self.jobs = self._jobs_by_frame(rendered)

@@ -78,6 +78,8 @@ class FrameSource:
     pattern: str = ""
     """The names of a folder's images, such as `shot.####.png`."""
     warnings: tuple[str, ...] = ()
+    fetched: frozenset[Path] = frozenset()
+    """Those of `files` that are temporary copies. A movie is not stale when they go."""
 
     def played(self, playback: Playback) -> FrameSource:
         """Add the frame rate and the shape that a job's scene records."""

@@ -42,7 +42,8 @@ def submit_movie(
         build, _ = find_build(engine(ENGINE), plan.options, (), client)
     records, path = Records.of(client.paths), real_file(wish.output.absolute())
     recipe = recipe or JobRecipe(os.path.basename(path), folder=os.path.dirname(path))
-    frames = records.inputs(("", file.local) for file in source.files)
+    lasting = [file for file in source.files if file.local not in source.fetched]
+    frames = records.inputs(("", file.local) for file in lasting)
     recipe = replace(
         recipe, inputs=(*recipe.inputs, *frames), shot=source.job.hex() if source.job else recipe.shot
     )
@@ -54,7 +55,7 @@ def submit_movie(
         images = store_scene(client, (entry, *source.files, *tables), lambda _size: None, progress)
         sound = store_scene(client, (entry, *sounds, *texts), lambda _size: None, progress)
     segments = client.submit(plan.encoding(build, images)).job
-    stored = [(file.tree_path, real_path(file.local)) for file in (*source.files, *sounds)]
+    stored = [(file.tree_path, real_path(file.local)) for file in (*lasting, *sounds)]
     try:
         request = plan.joining(
             build, sound, segments, attached=attached, recipe=records.draft(recipe, stored)
