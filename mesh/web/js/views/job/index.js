@@ -187,7 +187,10 @@ function drawTabs(job, sheet, viewed) {
   );
 }
 
-/** For the sake of older programs, `warnings` also has the message of each stalled frame. */
+/**
+ * For the sake of older programs, `warnings` also has the message of each stalled frame.
+ * @param {Api.JobStatus} job
+ */
 function sceneWarnings(job) {
   return job.warnings.filter((warning) => !job.problems.some((problem) => problem.message === warning));
 }
