@@ -31,6 +31,7 @@ from mesh.model.delivery import Destination
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.traits import Picture
 from mesh.scenes.pack import SceneFile
+from mesh.system.real_paths import real_path
 
 
 def take_up(client: ApiClient, job: PlannedJob, update: ShotUpdate) -> None:
@@ -109,9 +110,13 @@ def _store_inputs(client: ApiClient, job: PlannedJob, update: ShotUpdate) -> Non
     for number, path in enumerate(dict.fromkeys(Path(file.path) for file in inputs if file.exists)):
         with suppress(OSError):
             files += [SceneFile(str(number), path, path.stat().st_size)] if path.is_file() else []
-    store_scene(client, files, lambda _size: None, lambda _transfer: None)
     if update.has_lost_scene and job.scene.prepared:
         restore_scene(client, job.scene.prepared.files)
+        # The node would ask for the space of these files again.
+        restored = {real_path(file.local) for file in job.scene.prepared.files}
+        files = [file for file in files if real_path(file.local) not in restored]
+    if files:
+        store_scene(client, files, lambda _size: None, lambda _transfer: None)
 
 
 def awaited_jobs(
