@@ -108,9 +108,11 @@ def _holders_are_true(film: Film, row: dict, shot: Shot, files: dict[str, object
 
 
 def _lights_are_true(film: Film, rows: Sequence[dict]) -> Iterator[str]:
-    """A moved project's shots are listed at their new place once they have been updated there."""
+    """A moved project's shots can be compared at their new place once they have been updated there."""
     current = film.lights.current_shots()
     for row in rows:
+        if row["state"] == UNCHECKED and row["name"] in film.lights.moved:
+            continue
         is_here = row["destination"].startswith(f"{film.lights.output}/")
         if is_here and (row["state"] == UP_TO_DATE) != (row["name"] in current):
             yield f"{row['name']} is {row['state']} ({row['reason']}), but the current shots are {current}"

@@ -20,6 +20,8 @@ class Lights:
         self._names: dict[str, str] = {}
         """Each shot keeps the name of its first submission."""
         self._saved_as: set[str] = set()
+        self.moved: set[str] = set()
+        """The names of the shots that were not updated since the project has moved."""
         self.expected: dict[str, int] = {}
         """The version in each frame's file."""
         self.output.mkdir(parents=True)
@@ -51,6 +53,7 @@ class Lights:
     def move_project(self) -> None:
         old, self._project = self.output.parent, f"lighting{next(_MOVES)}"
         shutil.move(old, self.output.parent)
+        self.moved = set(self._names.values())
 
     def request(self, shots: Sequence[str]) -> tuple[list[object], bool]:
         """Return the words that update these shots, and whether that is allowed. After Save As, a shot needs its name."""
@@ -65,4 +68,5 @@ class Lights:
             self.expected[f"{name}.0001.png"] = self._versions[shot]
             if shot in self._saved_as:
                 words.append(f"--name={name}")
+        self.moved -= {self._names[shot] for shot in shots}
         return words, True
