@@ -66,7 +66,7 @@ class FrameEvidence:
         node, view = nodes.pop(), self._node.jobs.job(job.id)  # some statuses are made without their shares
         if nodes or view is None or not any(share.buckets and share.node != node for share in view.shares):
             return None
-        frames = _frame_set(tried_on)
+        frames = _first_that_fit(tried_on)
         return kinds.frames_failed_on_machine(job, node, count=count, frames=frames, machine=self._name(node))
 
     def _flagged(self, job: JobRef, sheet: Sheet) -> Problem | None:
@@ -79,12 +79,12 @@ class FrameEvidence:
         node = _only_renderer(sheet, suspects)
         if node is None or not _has_good_frames_of_others(sheet, suspects, node):
             names = tuple(sorted({flag.value for flag in flags.values()}))
-            return kinds.frames_flagged(job, count=len(flags), frames=_frame_set(flags), flags=names)
+            return kinds.frames_flagged(job, count=len(flags), frames=_first_that_fit(flags), flags=names)
         return kinds.frames_flagged_on_machine(
             job,
             node,
             count=len(suspects),
-            frames=_frame_set(suspects),
+            frames=_first_that_fit(suspects),
             flags=tuple(sorted({flag.value for flag in suspects.values()})),
             machine=self._name(node),
         )
@@ -115,7 +115,9 @@ def _has_good_frames_of_others(sheet: Sheet, suspects: Collection[int], node: No
     return False
 
 
-def _frame_set(frames: Collection[int]) -> str:
-    """Frames that are too scattered for one request are replaced by their range."""
-    text = format_frames(frames)
-    return text if len(text) <= _MAX_FRAME_SET and few_ranges(text) else f"{min(frames)}-{max(frames)}"
+def _first_that_fit(frames: Collection[int]) -> str:
+    """Return a frame set for one request. The range around scattered frames would fit too, but would replace good frames."""
+    first = sorted(frames)
+    while len(text := format_frames(first)) > _MAX_FRAME_SET or not few_ranges(text):
+        del first[len(first) * 3 // 4 :]
+    return text

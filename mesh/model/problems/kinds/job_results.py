@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from mesh.model.frames import parse_frames
 from mesh.model.ids import NodeId
 from mesh.model.previews import FrameFlag
 from mesh.model.problems.actions import JobRef
@@ -31,7 +32,7 @@ def frames_failed_on_machine(job: JobRef, node: NodeId, *, count: int, frames: s
     """All failed frames were tried on one machine only, and other machines have rendered frames of the job."""
     failed = f"{plural(count, 'frame')} failed"
     sentence = f"{failed}, only on {machine}, while other machines rendered theirs"
-    elsewhere = job.rerender(frames, node).offer(f"Render {_them(count)} without {machine}")
+    elsewhere = job.rerender(frames, node).offer(f"Render {_offered(frames, count)} without {machine}")
     return Words(f"{failed} on {machine}", sentence, (elsewhere, job.logs().offer("See why")))
 
 
@@ -55,7 +56,7 @@ def frames_flagged(job: JobRef, *, count: int, frames: str, flags: tuple[str, ..
     """Frames are black, magenta or unlike their neighbours, and nothing points to one machine."""
     fixes = (
         advice(f"Look at {_them(count)}. If the scene is at fault, fix it and submit it again"),
-        job.rerender(frames).offer(f"Render {_them(count)} again"),
+        job.rerender(frames).offer(f"Render {_offered(frames, count)} again"),
     )
     return Words(f"{plural(count, 'frame')} flagged", _flagged(count, flags), fixes)
 
@@ -68,7 +69,7 @@ def frames_flagged_on_machine(
     sentence = (
         f"{_flagged(count, flags)}; {machine} rendered {_them(count)}, and other machines' frames look right"
     )
-    elsewhere = job.rerender(frames, node).offer(f"Render {_them(count)} without {machine}")
+    elsewhere = job.rerender(frames, node).offer(f"Render {_offered(frames, count)} without {machine}")
     return Words(f"{plural(count, 'frame')} flagged from {machine}", sentence, (elsewhere,))
 
 
@@ -79,6 +80,12 @@ def _flagged(count: int, flags: tuple[str, ...]) -> str:
 
 def _them(count: int) -> str:
     return "it" if count == 1 else "them"
+
+
+def _offered(frames: str, count: int) -> str:
+    """`frames` has only the first of `count` frames if they are too scattered for one request."""
+    offered = len(parse_frames(frames))
+    return _them(count) if offered == count else f"the first {offered} of them"
 
 
 @kind("job-frame-stalled", Outlook.NEEDS_PERSON, Topic.FRAMES)
