@@ -20,6 +20,8 @@ from mesh.model.controls import ScoutStatus
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
 from mesh.model.problems.kinds.job_controls import awaits_review
+from mesh.model.problems.kinds.job_data import frames_offline_for_now
+from mesh.model.problems.kinds.job_dependencies import after_blocked
 from mesh.model.problems.kinds.job_results import frames_failed
 from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState
@@ -214,14 +216,25 @@ class JobWatch:
                 self._writer.clear(entry)
 
     def _obstacle(self, view: JobView) -> Problem | None:
-        """Return the problem that needs a person, once the job has come to a stop. A review has an alert of its own."""
-        if view.unlisted or view.activities or view.state is JobState.CANCELLED:
+        """Return the problem that has stopped the job. A job that a user holds back is not stalled."""
+        is_held_back = view.state in (JobState.PAUSED, JobState.CANCELLED) or view.waits.limited
+        if view.unlisted or view.activities or is_held_back:
             return None
         context = reasons(self._node)
-        for problem in filter(None, (wait_problem(context, view), delivery_problem(context, view))):
-            if problem.needs_person and not problem.is_routine and problem.kind != awaits_review.name:
-                return problem
-        return None
+        problems = [wait_problem(context, view)]
+        if view.state in ENDED or view.waits.full:  # otherwise the job renders on without its delivery
+            problems.append(delivery_problem(context, view))
+        return next(filter(_is_stall, filter(None, problems)), None)
+
+
+def _is_stall(problem: Problem) -> bool:
+    """Scripts rely on the meaning of `job-stalled`, which includes the wait for frames on offline machines.
+
+    A review has an alert of its own, and so has the stalled job that holds up a chain.
+    """
+    if problem.kind in (awaits_review.name, after_blocked.name):
+        return False
+    return problem.kind == frames_offline_for_now.name or (problem.needs_person and not problem.is_routine)
 
 
 def _alert(event: AlertEvent, view: JobView, verb: str, text: str) -> Alert:

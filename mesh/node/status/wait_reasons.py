@@ -6,6 +6,7 @@ from mesh.engines.file_map import first_few
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId
 from mesh.model.problems.actions import JobRef
+from mesh.model.problems.kind import ProblemKind
 from mesh.model.problems.kinds import job_controls, job_data, job_dependencies
 from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState
@@ -128,12 +129,11 @@ def _after(context: JobContext, view: JobView) -> Problem:
     if other.state is JobState.FAILED:
         return job_dependencies.after_failed(job, before=before, failed=other.frames_failed)
     if other.waits.after:
-        cause, is_blocked = None, _is_chain_blocked(context, other)
+        cause, waiting = None, _kind_behind_chain(context, other)
     elif cause := wait_problem(context, other):
-        is_blocked = cause.needs_person
+        waiting = _kind_behind(cause)
     else:
         return job_dependencies.after_running(job, before=before, progress=progress_in_words(other))
-    waiting = job_dependencies.after_blocked if is_blocked else job_dependencies.after_waiting
     return waiting(job, before=before, cause=cause)
 
 
@@ -144,18 +144,22 @@ def _awaited(context: JobContext, view: JobView) -> tuple[JobId, JobView | None]
     return next(stopped, jobs[0])
 
 
-def _is_chain_blocked(context: JobContext, view: JobView) -> bool:
+def _kind_behind(cause: Problem | None) -> ProblemKind[...]:
+    """Return the kind of a job's wait for another job, which has the problem `cause`."""
+    if cause is None or not cause.needs_person:
+        return job_dependencies.after_waiting
+    return job_dependencies.after_paused if cause.is_routine else job_dependencies.after_blocked
+
+
+def _kind_behind_chain(context: JobContext, view: JobView) -> ProblemKind[...]:
     for _ in range(_MAX_CHAIN):
-        if view.state is JobState.PAUSED:
-            return True
-        if not view.waits.after:
-            problem = wait_problem(context, view)
-            return problem is not None and problem.needs_person
+        if view.state is JobState.PAUSED or not view.waits.after:
+            return _kind_behind(wait_problem(context, view))
         _, before = _awaited(context, view)
         if before is None or before.state in _STOPPED:
-            return True
+            return job_dependencies.after_blocked
         view = before
-    return False
+    return job_dependencies.after_waiting
 
 
 def _scene(context: JobContext, view: JobView) -> Problem | None:

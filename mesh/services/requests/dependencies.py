@@ -178,7 +178,7 @@ def _awaited(job: JobId, name: str, state: JobState, problems: Iterable[Problem 
 def _holds_up(problem: Problem | None) -> bool:
     if problem is None or problem.topic not in (Topic.WAITING, Topic.DELIVERY):
         return False
-    return problem.needs_person and not problem.is_routine
+    return problem.needs_person
 
 
 def _worst(blockers: list[Blocker]) -> Blocker:

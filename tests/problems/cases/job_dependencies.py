@@ -43,6 +43,11 @@ def after_a_job_that_starts_later(lab: Lab) -> Situation:
     return Situation(lab.submit("--after", first))
 
 
+@case(kinds.after_paused)
+def after_a_paused_job(lab: Lab) -> Situation:
+    return Situation(lab.submit("--after", lab.submit("--paused")))
+
+
 @case(kinds.after_blocked)
 def after_a_job_that_no_machine_can_render(lab: Lab) -> Situation:
     first = lab.submit("--paused")

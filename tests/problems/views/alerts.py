@@ -3,7 +3,7 @@
 import re
 
 from mesh.model.alerts import AlertEvent
-from mesh.model.problems.kinds import job_controls, job_dependencies, machines, network
+from mesh.model.problems.kinds import job_controls, job_data, job_dependencies, machines, network
 from mesh.model.problems.problem import SubjectKind, Topic
 from mesh.model.status import JobState
 from tests.problems.lab import until
@@ -15,6 +15,13 @@ _EVENTS = {
     network.site_unreachable.name: AlertEvent.MACHINE_LOST,
     network.lacks_relay.name: AlertEvent.MACHINE_LOST,
 }
+_HAS_ALERT = {
+    job_controls.awaits_review.name: False,
+    job_controls.scouts_limited.name: False,
+    job_dependencies.after_blocked.name: False,
+    job_data.frames_offline_for_now.name: True,
+}
+"""The kinds for which the released meaning of `job-stalled` decides, and not the outlook."""
 
 
 def _is_open(lab, machine, problem, event):
@@ -47,7 +54,7 @@ def shows(lab, machine, problem):
     event = _event(problem)
     if event is None:
         return
-    if problem.is_routine or not problem.needs_person or problem.kind == job_controls.awaits_review.name:
+    if not _HAS_ALERT.get(problem.kind, problem.needs_person and not problem.is_routine):
         assert not _is_open(lab, machine, problem, event)
     elif event is not AlertEvent.JOB_STALLED or _is_stopped_job(lab, machine, problem):
         until(lambda: _is_open(lab, machine, problem, event), lab.client(machine).notifications)

@@ -40,7 +40,7 @@ def starts_later(job: JobRef, *, start_ms: int) -> Words:
     return Words(f"Starts at {start}", f"it starts at {start}", (job.lift("start-at").offer("Start it now"),))
 
 
-@kind("job-frames-limited", Outlook.NEEDS_PERSON, Topic.WAITING)
+@kind("job-frames-limited", Outlook.NEEDS_PERSON, Topic.WAITING, is_routine=True)
 def frames_limited(job: JobRef, *, limit: str) -> Words:
     """The job is limited to some of its frames, and those are done."""
     allow = job.lift("frames").offer("Render the rest")

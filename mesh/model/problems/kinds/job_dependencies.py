@@ -25,9 +25,19 @@ def after_waiting(job: JobRef, *, before: JobRef, cause: Problem | None) -> Word
     return _after_waiting(f"Starts after {before.name}", before, cause)
 
 
+@kind("job-after-paused", Outlook.NEEDS_PERSON, Topic.WAITING, is_routine=True)
+def after_paused(job: JobRef, *, before: JobRef, cause: Problem | None) -> Words:
+    """The job starts after another, which a user has paused or limited to some frames, or which waits for such a job."""
+    return _held_up(job, before, cause)
+
+
 @kind("job-after-blocked", Outlook.NEEDS_PERSON, Topic.WAITING)
 def after_blocked(job: JobRef, *, before: JobRef, cause: Problem | None) -> Words:
     """The job starts after another, which cannot continue until somebody acts."""
+    return _held_up(job, before, cause)
+
+
+def _held_up(job: JobRef, before: JobRef, cause: Problem | None) -> Words:
     words = _after_waiting(f"Held up by {before.name}", before, cause)
     anyway = job.lift("after").offer("Or start this job anyway") if words.fixes else start_anyway(job)
     return replace(words, fixes=(*words.fixes, anyway))

@@ -8,6 +8,7 @@ from __future__ import annotations
 from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Action, Fix, advice
 from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.kinds.network import site_checks
 from mesh.model.problems.problem import Outlook, Topic
 from mesh.model.words import listed
 
@@ -126,10 +127,11 @@ def _no_space(machines: str, count: int) -> str:
     return f"{machines} {'has' if count == 1 else 'have'} no disk space for more frames"
 
 
-@kind("job-site-unreachable", Outlook.PASSES, Topic.WAITING)
+@kind("job-site-unreachable", Outlook.NEEDS_PERSON, Topic.WAITING)
 def site_unreachable(job: JobRef, *, sites: str) -> Words:
     """The job is restricted to a site that this machine cannot reach."""
-    return Words(f"Cannot reach {sites}", f"{sites} is unreachable; the job continues when that site is back")
+    sentence = f"{sites} is unreachable; the job continues when that site is back"
+    return Words(f"Cannot reach {sites}", sentence, site_checks())
 
 
 @kind("job-outside-transfer-hours", Outlook.PASSES, Topic.WAITING, is_routine=True)

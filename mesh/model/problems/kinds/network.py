@@ -6,7 +6,7 @@
 from __future__ import annotations
 
 from mesh.model.problems.actions import look_at
-from mesh.model.problems.fix import advice
+from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject, Topic
 from mesh.model.words import listed
@@ -48,11 +48,14 @@ def blocked(machine: ProblemSubject, remedy: str, *, finding: str) -> Words:
 @kind("site-unreachable", Outlook.NEEDS_PERSON)
 def site_unreachable(site: ProblemSubject, *, machines: tuple[str, ...]) -> Words:
     """No machine of another site answers. They may be working on their own."""
-    fixes = (
-        advice("Check its power and its internet connection"),
+    return Words("Site unreachable", f"it is unreachable, with {some_names(machines)}", site_checks())
+
+
+def site_checks() -> tuple[Fix, ...]:
+    return (
+        advice("Check the site's power and its internet connection"),
         look_at("sites", "check").offer("Test the connections"),
     )
-    return Words("Site unreachable", f"it is unreachable, with {some_names(machines)}", fixes)
 
 
 @kind("site-lacks-relay", Outlook.NEEDS_PERSON)
