@@ -77,8 +77,13 @@ def test_the_output_decides_if_the_status_says_nothing(last_line, expected):
     assert expected in message if expected else message == "It failed."
 
 
-def test_a_blender_that_was_killed_in_its_test_is_not_sent_out_of_the_sandbox():
+def test_a_blender_that_was_killed_in_its_test_is_not_sent_out_of_the_sandbox(tmp_path):
+    program = tmp_path / "blender"
+    program.write_text("#!/bin/sh\nkill -KILL $$\n")
+    program.chmod(0o755)
+    killed = BlenderProber(str(program), (), sandboxed=False).ask({"version": {}})["version"]
+    assert "SIGKILL" in killed.error
+
     prober = Mock(sandboxed=True, **{"outside.return_value.ask.return_value": {"version": Answer("4.5")}})
-    killed = Answer(error=f"Blender {describe_exit(137)}")
     assert BlenderProber.why_not_started(prober, killed) == killed.error
     assert "sandbox" not in BlenderProber._blame(prober, "devices", killed)

@@ -15,6 +15,7 @@ from typing import Any
 
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.sandbox.launch import enter_sandbox
+from mesh.engines.support.exit_status import ExitCause
 from mesh.system import pipes, resources
 
 _LOG_LINES = 30
@@ -44,13 +45,16 @@ def _ask(program: str, question: str, arguments: dict[str, Any], seconds: float)
 
     work = Path.cwd() / question
     work.mkdir()
-    value, error = None, ""
+    value, error, cause = None, "", ExitCause.ERROR
     try:
         with Program(program, "machine", work, hear_log=log.append) as blender:
             value = blender.ask(question, look=look, **arguments)
-    except (BlenderDied, BlenderFailed) as failure:
+    except BlenderDied as failure:
+        error, cause = str(failure), failure.exit_cause
+    except BlenderFailed as failure:
         error = str(failure)
-    return {"value": value, "error": error, "log": list(log), "seconds": time.monotonic() - began}
+    seconds = time.monotonic() - began
+    return {"value": value, "error": error, "log": list(log), "seconds": seconds, "exit_cause": cause.value}
 
 
 if __name__ == "__main__":

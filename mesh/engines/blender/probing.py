@@ -18,7 +18,7 @@ from mesh.engines.blender.cards import Cards
 from mesh.engines.sandbox.gpu_environment import driver_paths
 from mesh.engines.sandbox.launch import launch, node_environment, wrapping
 from mesh.engines.sandbox.setting import KEY, how_to_turn_off
-from mesh.engines.support.exit_status import suggests_memory
+from mesh.engines.support.exit_status import ExitCause
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.needs import CARD_KINDS
 from mesh.system import commands, locations, sandbox
@@ -56,6 +56,7 @@ class Answer:
     error: str = ""
     log: tuple[str, ...] = ()
     seconds: float = 0.0
+    exit_cause: ExitCause = ExitCause.ERROR
 
 
 @dataclass(frozen=True, slots=True)
@@ -103,10 +104,7 @@ class BlenderProber:
             command = (*prefix, *wrapping(_ENGINE, how.folder, environment), *how.command)
             last_line = _last_line(command, how.environment, how.folder)
         try:
-            answers = {
-                question: Answer(**{**answer, "log": tuple(answer["log"])})
-                for question, answer in json.loads(last_line).items()
-            }
+            answers = {question: _answer(**fields) for question, fields in json.loads(last_line).items()}
         except ValueError:
             answers = {}
         unanswered = Answer(
@@ -119,7 +117,7 @@ class BlenderProber:
 
     def why_not_started(self, answer: Answer) -> str:
         """Explain why the question `version` failed, and whether the sandbox is to blame."""
-        if not self.sandboxed or suggests_memory(answer.error):
+        if not self.sandboxed or answer.exit_cause is ExitCause.MEMORY:
             return answer.error
         if self.outside().ask({"version": {}})["version"].error:
             return answer.error
@@ -193,7 +191,7 @@ class BlenderProber:
 
     def _blame(self, question: str, answer: Answer, *, gpu: bool = True, **arguments: object) -> str:
         """Ask again under a tracer, and return the end of a message about what the sandbox refused."""
-        if suggests_memory(answer.error):
+        if answer.exit_cause is ExitCause.MEMORY:
             return f"in one test but not in another, so jobs cannot use it. {answer.error}"
         refused: tuple[str, ...] = ()
         with staging_folder(prefix="mesh-trace-") as folder:
@@ -209,6 +207,10 @@ class BlenderProber:
         else:
             cause = commands.TRACER_ADVICE
         return f"only outside the sandbox, so jobs cannot use it. {cause} {how_to_turn_off(_ENGINE)}"
+
+
+def _answer(value: object, error: str, log: list[str], seconds: float, exit_cause: str) -> Answer:
+    return Answer(value, error, tuple(log), seconds, ExitCause(exit_cause))
 
 
 def _cards(devices: Answer) -> Cards:

@@ -33,7 +33,6 @@ _RELAYED = {
     **{128 + number: number for number in signal.Signals if number.name in _FATAL_SIGNALS},
     **{256 - number: number for number in signal.Signals if number.name in _WRAPPED_SIGNALS},
 }
-_MEMORY_HINT = "which often means that the machine ran out of memory"
 
 
 class ExitCause(Enum):
@@ -73,15 +72,10 @@ def describe_exit(status: int) -> str:
     else:
         how = f"crashed with the code 0x{status:X}"
     if cause is ExitCause.MEMORY:
-        return f"{how}, {_MEMORY_HINT}"
+        return f"{how}, which often means that the machine ran out of memory"
     if cause is ExitCause.PROCESSOR:
         return f"{how}, which often means that it needs a newer processor"
     return how
-
-
-def suggests_memory(message: str) -> bool:
-    """Whether a message contains the description of a kill for memory."""
-    return _MEMORY_HINT in message
 
 
 def _of_child(status: int) -> int:
