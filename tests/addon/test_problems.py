@@ -7,12 +7,15 @@ from dataclasses import replace
 
 import pytest
 
+from mesh.addon.render_mesh.older_nodes import job_problems
 from mesh.addon.render_mesh.problems import offer_key
 from mesh.addon.render_mesh.words import at_words, for_blender, row_end
 from mesh.api.convert import to_json
+from mesh.api.older_nodes import job_with_problems
 from mesh.model.problems.fix import Action, FixRequest, FixRole
 from mesh.model.problems.kinds import job_controls, job_machines
 from mesh.model.problems.problem import Outlook, Problem, ProblemSubject, Topic
+from mesh.model.requests import BlockerKind
 from mesh.model.status import JobState
 from mesh.model.status_problems import ref_of, with_problem
 from tests.support.panel_stand_in import Panel
@@ -111,7 +114,7 @@ def test_a_row_and_the_render_window_tell_trouble_from_routine():
     assert at_words(queued) == "queued, 2nd"
 
 
-def test_the_messages_of_a_node_without_problems_are_shown_with_their_commands():
+def test_the_messages_of_a_node_without_problems_are_shown_but_their_commands_are_not_offered():
     job = job_status(
         done=0,
         waiting="it starts at 19:00; start it now with: mesh edit 7f3a --start-at now",
@@ -125,11 +128,34 @@ def test_the_messages_of_a_node_without_problems_are_shown_with_their_commands()
     drawn = panel.unfolded(job.job)
 
     assert "It starts at 19:00" in drawn.text and "Its frames cannot be written" in drawn.lines
-    assert [given.command for _, given in drawn.of("copy")] == [
-        "mesh edit 7f3a --start-at now",
-        "mesh collect 7f3a --overwrite",
-    ]
+    assert not drawn.of("copy")
     assert "Nobody answers" in panel.unfolded().text
+
+
+@pytest.mark.parametrize(
+    "fields",
+    [
+        {"waiting": "it starts when `mesh delete 1234-abcd --yes` (1234-5678) is done: 0 % done"},
+        {"waiting": "it starts after bg (1234-5678), which is cancelled"},
+        {"waiting": "other jobs go first", "awaits_turn": True},
+        {"waiting": "it is paused", "state": JobState.PAUSED},
+        {"waiting": "it is paused", "state": JobState.PAUSED, "steered_on": "desk"},
+        {"waiting": "ada is off; go on with: mesh retry SHORT", "steered_on": "desk"},
+        {"waiting": "try again with: mesh retry SHORT (on desk)", "steered_on": "desk"},
+        *({"waiting": "it waits", "submitter_node": "", "blocker": kind} for kind in (None, *BlockerKind)),
+    ],
+)
+def test_the_panel_and_the_terminal_make_the_same_of_an_older_nodes_wait(fields):
+    job = job_status(done=0, state=JobState.WAITING, submitter_node="ab" * 32, frames_failed=0)
+    job = replace(job, **{**fields, "waiting": fields["waiting"].replace("SHORT", job.short)}, problems=())
+
+    def essence(problem):
+        keys = "text", "label", "command", "where", "request"
+        fixes = [[fix[key] for key in keys] for fix in problem["fixes"]]
+        return problem["outlook"], problem["is_routine"], problem["short"], fixes
+
+    (of_panel,), (of_terminal,) = job_problems(to_json(job)), job_with_problems(job).problems
+    assert essence(of_panel) == essence(to_json(of_terminal))
 
 
 @pytest.mark.parametrize(

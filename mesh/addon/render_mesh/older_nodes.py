@@ -1,13 +1,16 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
-"""Makes problems and proposals from the messages that nodes of 0.5.0 and earlier report. It does not use Blender."""
+"""Makes problems and proposals from the messages that nodes of 0.5.0 and earlier report. It does not use Blender.
+
+The add-on cannot import `mesh/api/older_nodes.py`, so a test compares the two.
+"""
 
 import re
 from typing import Any
 
 Json = dict[str, Any]
 
-_COMMAND = re.compile(r"`(mesh [\w ,.-]+)`| with: (mesh [\w ,.-]+?)(?=$|;|, or | \(on )")
-"""Messages hold names that strangers chose, so this matches nothing that a shell would expand."""
+_ROUTINE_BLOCKERS = (None, "jobs", "earlier-request", "node")
+_ROUTINE_STARTS = ("it starts at ", "it starts when ")
 _LIBRARIES_LINE = re.compile(
     r'To allow such library folders for every scene, add this line at the top of .*?: libraries = \[(".*?")\]'
 )
@@ -49,7 +52,9 @@ def job_problems(job: Json) -> list[Json]:
     subject, problems = {"kind": "job", "id": job["job"], "name": job["name"]}, []
     if job["waiting"]:
         short, is_routine = _wait(job)
-        problems.append(_problem(subject, "waiting", short, job["waiting"], is_routine=is_routine))
+        problem = _problem(subject, "waiting", short, job["waiting"], is_routine=is_routine)
+        outlook = "needs-person" if job["state"] == "paused" else problem["outlook"]
+        problems.append({**problem, "outlook": outlook, "fixes": _fixes(job)})
     if message := job.get("delivery_waiting"):
         is_routine = job["delivery"] == "pending"
         short = "Not written yet" if is_routine else "Its frames cannot be written"
@@ -71,15 +76,47 @@ def _wait(job: Json) -> tuple[str, bool]:
         return "Waiting for a file", False
     if job.get("machines") and not job["machines"]["able"]:
         return "No machine can render it", False
-    return "Waiting", True
+    if _is_request(job):
+        is_routine = job.get("blocker") in _ROUTINE_BLOCKERS
+    else:
+        is_routine = bool(job.get("awaits_turn") or job["waiting"].startswith(_ROUTINE_STARTS))
+    return "Waiting" if is_routine else "Cannot continue", is_routine
+
+
+def _is_request(job: Json) -> bool:
+    return job.get("request_state") is not None or not job.get("submitter_node")
+
+
+def _fixes(job: Json) -> list[Json]:
+    """Messages hold names that strangers chose. A message may therefore select a fix, but never supplies its command."""
+    where = job.get("steered_on", "")
+    if (job.get("scouting") or {}).get("finished"):
+        return [_fix(job, "resume", "Render the rest", where)]
+    if job["state"] == "paused" and not _is_request(job):
+        return [_fix(job, "resume", "Resume it", where)]
+    retry = _fix(job, "retry", "Try again", "")
+    if retry["command"] not in job["waiting"] or _wait(job)[1]:
+        return []
+    is_restricted = f"{retry['command']} (on {where})" in job["waiting"]
+    return [_fix(job, "retry", "Try again", where) if is_restricted else retry]
+
+
+def _fix(job: Json, action: str, text: str, where: str) -> Json:
+    """`where` names the machines that may run it, if this one may not."""
+    job_id = job["job"]
+    request = {"path": f"/v1/jobs/{job_id}/{action}", "body": {}, "confirm": ""}
+    return {
+        "text": text,
+        "label": action.capitalize(),
+        "command": f"mesh {action} {job_id[:4]}-{job_id[4:8]}",
+        "role": "owner",
+        "where": where,
+        "asks": "",
+        "request": None if where else request,
+    }
 
 
 def _problem(subject: Json, topic: str, short: str, message: str, *, is_routine: bool) -> Json:
-    commands = [quoted or plain for quoted, plain in _COMMAND.findall(message)]
-    fixes = [
-        {"text": "", "command": command, "role": "owner", "where": "", "asks": "", "request": None}
-        for command in commands
-    ]
     return {
         "kind": f"reported-{topic}",
         "subject": subject,
@@ -89,5 +126,5 @@ def _problem(subject: Json, topic: str, short: str, message: str, *, is_routine:
         "short": short,
         "sentence": message,
         "facts": {},
-        "fixes": fixes,
+        "fixes": [],
     }
