@@ -10,7 +10,8 @@ from unittest.mock import Mock
 import pytest
 
 from mesh.api.bodies.core import AttemptEntry, AttemptList, RunningEntry
-from mesh.api.bodies.previews import FrameLog, LoggedAttempt
+from mesh.api.bodies.previews import FrameLog, LoggedAttempt, WholeLog
+from mesh.api.errors import from_node
 from mesh.cli.following import log_follow
 from mesh.cli.following.running_output import MAX_REMOTE_FRAMES, OutputHistory, news, with_output
 from mesh.control.client import Client
@@ -49,6 +50,21 @@ def test_who_is_at_a_frame_is_told_with_what_its_renderer_writes(mesh: Mesh, beg
         "frame 2, buckets 20-39 of 40, is running on render2, opening the scene",
         "    reading textures",
     ]
+
+
+def test_a_node_without_the_route_for_logs_still_lists_who_is_at_a_frame(mesh, begun, monkeypatch):
+    monkeypatch.setattr(Client, "frame_log", Mock(side_effect=from_node("not an endpoint", "BadRequest", 2)))
+    begun.looks = [AttemptList((), (replace(HALF, words=""),))]
+    outcome = mesh("logs", "triangle", "2")
+    assert (outcome.code, outcome.out) == (0, "frame 2 is running on render1, 50 %\n")
+
+
+def test_attempts_that_failed_alike_each_show_their_whole_log(mesh, begun, monkeypatch):
+    failed = replace(FIRST, stop=40, failure="it crashed")
+    begun.looks = [AttemptList((replace(failed, log_id="aa"), replace(failed, log_id="bb")), ())]
+    monkeypatch.setattr(Client, "whole_log", lambda *given: WholeLog("render1", None, f"log {given[-1]}", ""))
+    printed = mesh("logs", "triangle", "2", "--full").out
+    assert "log aa" in printed and "log bb" in printed
 
 
 LOOKS = (

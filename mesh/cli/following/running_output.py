@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from dataclasses import replace
 
 from mesh.api.bodies.core import RunningEntry
+from mesh.api.bodies.previews import LoggedAttempt
+from mesh.api.errors import RefusedByNode
 from mesh.control.client import Client
 
 MAX_REMOTE_FRAMES = 8
@@ -21,10 +23,19 @@ def with_output(client: Client, job: str, running: Sequence[RunningEntry]) -> li
     texts = {
         (attempt.node, frame): attempt.text
         for frame in frames
-        for attempt in client.frame_log(job, frame).attempts
+        for attempt in _logged_attempts(client, job, frame)
         if attempt.running
     }
     return [replace(unit, words=unit.words or texts.pop((unit.node, unit.frame), "")) for unit in running]
+
+
+def _logged_attempts(client: Client, job: str, frame: int) -> Sequence[LoggedAttempt]:
+    try:
+        return client.frame_log(job, frame).attempts
+    except RefusedByNode as error:
+        if error.details["kind"] != "BadRequest":
+            raise
+        return ()  # the earliest releases lack the route
 
 
 class OutputHistory:

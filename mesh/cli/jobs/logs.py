@@ -96,7 +96,9 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
             click.echo(f"{what} of {status.name} ({status.short}) {verb}.")
             return
         lines = 0 if full else lines
-        for number, alike in enumerate(_alike(tried)):
+        # Whole logs may differ although their stored ends are the same.
+        groups = [[attempt] for attempt in tried] if full else _alike(tried)
+        for number, alike in enumerate(groups):
             if number and alike[0].failure is not None:
                 click.echo()
             _print_attempts(client, status.job, alike, lines, full=full)
