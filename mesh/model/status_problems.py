@@ -35,13 +35,13 @@ def with_problem(job: JobStatus, topic: Topic, problem: Problem | None) -> JobSt
     return status
 
 
-def without_obsolete_problems(job: JobStatus) -> JobStatus:
+def is_obsolete(job: JobStatus) -> bool:
     """Nobody needs to mend the frames of a job that is cancelled, or that another has replaced."""
-    if not job.problems or job.verdict not in (
-        Verdict.CANCELLED,
-        Verdict.REPLACED,
-        Verdict.RESUBMITTED,
-    ):
+    return job.verdict in (Verdict.CANCELLED, Verdict.REPLACED, Verdict.RESUBMITTED)
+
+
+def without_obsolete_problems(job: JobStatus) -> JobStatus:
+    if not (job.problems and is_obsolete(job)):
         return job
     kept = (problem for problem in job.problems if problem.topic not in (Topic.FRAMES, Topic.OUTDATED))
     return replace(job, problems=tuple(kept))

@@ -15,8 +15,8 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.problems.fix import Fix
 from mesh.model.problems.problem import Outlook, Problem, SubjectKind, Topic
 from mesh.model.requests import RequestState
-from mesh.model.status import ENDED, NO_DISK_SPACE, JobState, JobStatus, NodeStatus
-from mesh.model.verdict import Verdict
+from mesh.model.status import ENDED, JobState, JobStatus, NodeStatus
+from mesh.model.status_problems import is_obsolete
 from mesh.model.words import harmless, listed, plural
 
 OUTLOOKS = {
@@ -29,7 +29,6 @@ _CONDITIONS: dict[str, str] = {
     Topic.DELIVERY: "not delivered yet",
     Topic.OUTDATED: "outdated",
 }
-_OBSOLETE = (Verdict.CANCELLED, Verdict.REPLACED, Verdict.RESUBMITTED)
 _MAX_NAMED = 3
 
 
@@ -113,7 +112,7 @@ def problems_while_following(job: JobStatus) -> list[Problem]:
 
 def failure_notices(job: JobStatus, name: str) -> list[Notice]:
     """A failure or flagged frames that a node has reported without a problem, as those of earlier releases do."""
-    if job.verdict in _OBSOLETE or any(not problem.is_routine for problem in job.problems):
+    if is_obsolete(job) or any(not problem.is_routine for problem in job.problems):
         return []
     if job.request_state is RequestState.FAILED:
         return [Notice(f"{name} was refused: {' '.join(job.failures)}", "red", label="refused")]
@@ -131,15 +130,7 @@ def problems_of_machine(node: NodeStatus, problems: Iterable[Problem]) -> list[P
 
 
 def machine_notices(node: NodeStatus, problems: Iterable[Problem]) -> list[Notice]:
-    """A node of an earlier release reports a machine's trouble only in the fields of its status."""
-    if own := problems_of_machine(node, problems):
-        return list(map(notice_of, own))
-    notices = [Notice(f"{ban}.", "red", label="banned") for ban in node.distrusted]
-    if node.key_trouble:
-        notices.append(Notice(f"{node.key_trouble}.", "yellow", label="keys"))
-    if node.preparing == NO_DISK_SPACE:
-        notices.append(Notice(f"{node.name} has {NO_DISK_SPACE}.", "yellow", label="disk full"))
-    return notices
+    return list(map(notice_of, problems_of_machine(node, problems)))
 
 
 def problems_without_row(nodes: Iterable[NodeStatus], problems: Iterable[Problem]) -> list[Problem]:

@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 from mesh.api.bodies.core import AttemptEntry, JobAction
+from mesh.api.older_nodes import with_problems
 from mesh.errors import ExitCode
 from mesh.model.ids import JobId
 from mesh.model.status import NodeState
@@ -62,9 +63,9 @@ def test_a_certificate_that_ends_soon_is_told_wherever_its_node_is_shown(
 ) -> None:
     first, *others = busy.shown.nodes
     sentence = "the certificate of render1 expires on 2030-04-01"
-    busy.shown = replace(busy.shown, nodes=(replace(first, key_trouble=sentence), *others))
+    busy.shown = with_problems(replace(busy.shown, nodes=(replace(first, key_trouble=sentence), *others)))
     for command in (("nodes",), ("nodes", "render1"), ("status", "--once")):
-        assert f"{sentence}." in mesh(*command).out
+        assert sentence in mesh(*command).out
 
 
 def test_jobs_are_listed(mesh: Mesh, busy: FakeService, node: FakeService) -> None:
