@@ -39,8 +39,9 @@ def test_nodes_are_listed_with_what_each_is_rendering(
 ) -> None:
     outcome = mesh("nodes")
     assert outcome.code == 0
-    rows = [line.split("  ") for line in outcome.out.splitlines()]
-    assert [row[0].split()[0] for row in rows] == ["node", "render1", "render2", "render3"]
+    table, _, problem = outcome.out.partition("[needs you] ")
+    assert [line.split()[0] for line in table.splitlines()] == ["node", "render1", "render2", "render3"]
+    assert problem.startswith("render3: it stopped answering")
     assert "still-life, frame 12" in outcome.out
     assert "last seen 2:20 ago" in outcome.out
 

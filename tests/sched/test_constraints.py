@@ -235,7 +235,8 @@ def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> 
     assert view is not None
     reasons = JobContext(str, bench.machine.views.job, out_of_reach=lambda: ["berlin/lab", "rome"])
     assert (
-        wait_message(reasons, view) == "berlin/lab is unreachable; the job continues when that site is back"
+        wait_message(reasons, view) == "berlin/lab is unreachable; the job continues when that site is back; "
+        "check the site's power and its internet connection; test the connections with: mesh sites check"
     )
 
 
