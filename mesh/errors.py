@@ -6,6 +6,7 @@ Each package defines its own errors.
 
 Advice that a form or a panel words differently is marked in the format string: `or {@allow-missing:use --allow-missing}`.
 A terminal shows the text after the colon. Other views get the message in parts, and choose their words by the mark's name.
+Options and `mesh` commands in a format string become parts without a mark.
 
 If a request can have several problems, `Mistakes` collects them so that they are reported together.
 """
@@ -13,10 +14,12 @@ If a request can have several problems, `Mistakes` collects them so that they ar
 from __future__ import annotations
 
 import inspect
+import re
 import string
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import field, replace
 from enum import IntEnum
+from itertools import groupby
 from types import TracebackType
 
 from mesh.lazy.dataclasses import dataclass
@@ -48,69 +51,147 @@ class MessagePart:
 
     text: str
     proposal: str = ""
-    """Names the advice that the text gives in a terminal's words, such as `allow-missing`. Show the text if you do not know it."""
+    """Names the advice that the text gives in a terminal's words, such as `allow-missing`. Show the text if you do not know it.
+    Adjacent parts with the same name are one proposal."""
     facts: dict[str, str] = field(default_factory=dict, hash=False)
     """The values in that advice."""
+    option: str = ""
+    """Set if the text is an option, such as `--update` or `--device cpu`. A panel has its own name for that."""
+    command: str = ""
+    """Set if the text is a command in backticks, and has that command without them."""
+
+    OMITTED_IF_EMPTY = ("option", "command")
+
+    @property
+    def is_plain(self) -> bool:
+        return not (self.proposal or self.option or self.command)
 
 
 class MarkedText(str):
-    """A text that knows its proposals. They survive as a value of `marked` or as a detail of an error, but not in an f-string."""
+    """A text that knows its parts. They survive `+`, `marked` and being a detail of an error, but not an f-string."""
 
     parts: tuple[MessagePart, ...]
 
     def __new__(cls, parts: Iterable[MessagePart]) -> MarkedText:
-        joined: list[MessagePart] = []
+        merged: list[MessagePart] = []
         for part in parts:
-            if joined and not (part.proposal or joined[-1].proposal):
-                joined[-1] = MessagePart(joined[-1].text + part.text)
+            if merged and part.is_plain and merged[-1].is_plain:
+                merged[-1] = MessagePart(merged[-1].text + part.text)
             elif part.text:
-                joined.append(part)
-        text = super().__new__(cls, "".join(part.text for part in joined))
-        text.parts = tuple(joined)
+                merged.append(part)
+        text = super().__new__(cls, "".join(part.text for part in merged))
+        text.parts = tuple(merged)
         return text
 
     def __getnewargs__(self) -> tuple[tuple[MessagePart, ...]]:  # type: ignore[override]
         return (self.parts,)
 
+    def __add__(self, other: str) -> MarkedText:
+        return joined("", (self, other))
+
+    def __radd__(self, other: str) -> MarkedText:
+        return joined("", (other, self))
+
+    def without_full_stop(self) -> MarkedText:
+        last = (replace(part, text=part.text.rstrip(".")) for part in self.parts[-1:])
+        return MarkedText((*self.parts[:-1], *last))
+
     def cleaned(self, clean: Callable[[str], str]) -> MarkedText:
         """Apply `clean` to every text, for example to remove a private path."""
         return MarkedText(
             replace(
-                part, text=clean(part.text), facts={name: clean(fact) for name, fact in part.facts.items()}
+                part,
+                text=clean(part.text),
+                facts={name: clean(fact) for name, fact in part.facts.items()},
+                command=clean(part.command),
             )
             for part in self.parts
         )
 
     def reworded(self, words: Mapping[str, str]) -> MarkedText:
         """`words` has a format string for each proposal that it replaces, which may use the proposal's facts."""
-        return MarkedText(
-            MessagePart(words[part.proposal].format_map(part.facts)) if part.proposal in words else part
-            for part in self.parts
-        )
+        parts: list[MessagePart] = []
+        for proposal, group in groupby(self.parts, lambda part: part.proposal):
+            if proposal in words:
+                parts.append(MessagePart(words[proposal].format_map(next(group).facts)))
+            else:
+                parts += group
+        return MarkedText(parts)
 
 
 def marked(template: str, /, **values: object) -> MarkedText:
-    """Fill in a format string that may mark proposals. Only the template is read, so no value can pose as a proposal."""
+    """Fill in a format string, and keep its options, commands and proposals as parts.
+
+    Only the template is read, so no value can pose as one of those. The template may declare that a value is an option, with
+    `{flag}` or `--{name}`, or a command, with `{command}` in backticks.
+    """
     return MarkedText(_parts(template, values))
 
 
+def as_marked(text: object) -> MarkedText:
+    """Return a text or an error's message with the parts that it has. Any other value is one plain part."""
+    if isinstance(text, MeshError):
+        return text.marked_text
+    return text if isinstance(text, MarkedText) else MarkedText([MessagePart(str(text))])
+
+
+def marks_of(text: str) -> tuple[MessagePart, ...]:
+    """Return the parts of a text, or none if they are all plain."""
+    parts = as_marked(text).parts
+    return () if all(part.is_plain for part in parts) else parts
+
+
+def joined(separator: str, texts: Iterable[str | MeshError]) -> MarkedText:
+    """Like `str.join`, but it keeps the parts."""
+    parts = [part for text in texts for part in (MessagePart(separator), *as_marked(text).parts)]
+    return MarkedText(parts[1:])
+
+
+_VALUE, _FLAG, _COMMAND = "\0", "\1", "\2"
+"""These stand for the fields of a format string while it is searched."""
+_PLACEHOLDERS = {"flag": _FLAG, "command": _COMMAND}
+_FIELD = re.compile(f"([{_VALUE}{_FLAG}{_COMMAND}])")
+_MENTION = re.compile(
+    rf"(?P<command>`(?:mesh [^`]*|{_COMMAND})`)"
+    r"|`[^`]*`|(?<=: )mesh [a-z]+ [^;]*"  # the options in these are meant for a terminal
+    rf"|(?<![^\s(])(?P<option>(?:--device (?:cpu|gpu|any)|--[a-z{_VALUE}][a-z-]*|-o|{_FLAG})(?![\w/-]|\.\w)=?)"
+)
+
+
 def _parts(template: str, values: Mapping[str, object]) -> Iterator[MessagePart]:
-    formatter = _MessageFormatter()
-    for literal, name, spec, conversion in formatter.parse(template):
-        yield MessagePart(literal)
-        if name is None or spec is None:
-            continue
-        if name.startswith("@"):
-            facts = {used: str(values[used]) for _, used, _, _ in formatter.parse(spec) if used}
-            yield MessagePart(formatter.vformat(spec, (), values), name[1:], facts)
-            continue
-        value = formatter.convert_field(formatter.get_field(name, (), values)[0], conversion)
-        if isinstance(value, MeshError):
-            value = value.marked_text
-        if isinstance(value, MarkedText) and not spec:
-            yield from value.parts
+    outline, fields = "", []
+    for literal, name, spec, conversion in _MessageFormatter().parse(template):
+        outline += literal
+        if name is not None:
+            outline += _PLACEHOLDERS.get(name, _VALUE)
+            fields.append(_field(name, spec or "", conversion, values))
+    remaining = iter(fields)
+
+    def filled(piece: str) -> MarkedText:
+        return joined("", (next(remaining) if _FIELD.match(text) else text for text in _FIELD.split(piece)))
+
+    end = 0
+    for found in _MENTION.finditer(outline):
+        yield from filled(outline[end : found.start()]).parts
+        text, end = filled(found[0]), found.end()
+        if found["command"]:
+            yield MessagePart(str(text), command=text[1:-1])
+        elif found["option"] and all(part.is_plain for part in text.parts):
+            yield MessagePart(str(text), option=str(text))
         else:
-            yield MessagePart(format(value, formatter.vformat(spec, (), values)))
+            yield from text.parts
+    yield from filled(outline[end:]).parts
+
+
+def _field(name: str, spec: str, conversion: str | None, values: Mapping[str, object]) -> str:
+    formatter = _MessageFormatter()
+    if name.startswith("@"):
+        facts = {used: str(values[used]) for _, used, _, _ in formatter.parse(spec) if used}
+        return MarkedText(replace(part, proposal=name[1:], facts=facts) for part in _parts(spec, values))
+    value = formatter.convert_field(formatter.get_field(name, (), values)[0], conversion)
+    if isinstance(value, MeshError | MarkedText) and not spec:
+        return as_marked(value)
+    return format(value, formatter.vformat(spec, (), values))
 
 
 class MeshError(Exception):
@@ -138,7 +219,7 @@ class MeshError(Exception):
 
     @property
     def marked_text(self) -> MarkedText:
-        """The message with its proposals."""
+        """The message with its parts."""
         return marked(self._template(), **self.details)
 
     def statement_and_remedy(self) -> tuple[str, str]:
@@ -168,8 +249,7 @@ class SeveralErrors(MeshError):
 
     def __init__(self, errors: Iterable[MeshError]) -> None:
         self._each = tuple(errors)
-        spaced = (part for error in self._each for part in (MessagePart(" "), *error.marked_text.parts))
-        super().__init__(sentences=MarkedText(list(spaced)[1:]))
+        super().__init__(sentences=joined(" ", self._each))
         codes = [error.exit_code for error in self._each]
         self.exit_code = ExitCode.USAGE if ExitCode.USAGE in codes else codes[0]
 

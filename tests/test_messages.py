@@ -14,17 +14,25 @@ from pathlib import Path
 
 import pytest
 
-from mesh.addon.render_mesh import older_nodes
-from mesh.api.bodies.core import Refusal
+from mesh.addon.render_mesh import answers, older_nodes
+from mesh.addon.render_mesh.option_names import for_blender
+from mesh.api.bodies.core import PendingRequest, Refusal
 from mesh.api.convert import from_json, to_json
 from mesh.api.errors import from_node
 from mesh.engines.blender.obstacles import NotAsItIs
 from mesh.engines.blender.uploads import _missing_problem
-from mesh.errors import BadConfig, MessagePart, SeveralErrors, marked
+from mesh.errors import BadConfig, MarkedText, MessagePart, SeveralErrors, marked
 from mesh.jobs.submission import BadJobName
 from mesh.model.doctor import from_error
+from mesh.model.ids import JobId
+from mesh.model.requests import RequestKind
 from mesh.node.network.port_mapping import CannotOpenPort
 from mesh.services.projects.worker import _refusal
+from mesh.services.requests import formats
+from mesh.services.requests.lifecycle import Fail, advance
+from mesh.services.requests.request import Request
+from mesh.services.requests.views import press_outcome
+from tests.support.addon_messages import received
 
 SOURCE = Path(__file__).parent.parent / "mesh"
 _MESSAGE = (
@@ -61,9 +69,6 @@ OTHER_PROGRAMS = {
 }
 """How many expressions of each file read what Blender, git or a library has reported."""
 EXCEPTIONS = {
-    # They find the released names of options, whatever the words around them are.
-    "addon/render_mesh/animation.py": 1,
-    "services/watching/restrictions.py": 1,
     # Prefixes that a protocol defines: the engine contract's, and that of a command's error output.
     "node/live/renderer.py": 1,
     "node/rendering/executor.py": 2,
@@ -168,12 +173,42 @@ def test_every_proposal_has_words_in_some_view_and_every_view_words_real_ones():
     worded = {
         name for table in tables for name in re.findall(r'(?:^ +|\{ )"?([a-z-]+)"?: ', table, re.MULTILINE)
     }
-    assert worded == made - {"alternative"}
+    assert worded == made - {
+        "alternative",
+        "encode-frames",
+        "library-folders",
+    }  # those become layout or buttons
+
+
+def unmarked_options(node: ast.AST) -> Iterator[str]:
+    """Yield each sentence that names an option of the panel, and is neither a docstring nor an argument of `marked`."""
+    match node:
+        case ast.Expr(ast.Constant()) | ast.Call(ast.Name("marked" | "option" | "key" | "_option")):
+            return
+        case ast.Constant(str(text)) if "{@" not in text and text.count(" ") > 2:
+            if for_blender(received(marked(text.replace("{", "{{").replace("}", "}}")))) != text:
+                yield text
+    for child in ast.iter_child_nodes(node):
+        yield from unmarked_options(child)
+
+
+def test_the_planner_and_the_blender_engine_mark_the_options_that_the_panel_renames():
+    assert list(unmarked_options(ast.parse('note = f"{file} exists, so add --overwrite to it"')))
+    folders = ("jobs/planning/", "jobs/files/", "jobs/spec/", "engines/blender/", "services/requests/attempt")
+    found = [
+        (path, text)
+        for path, code in sources("*.py").items()
+        if path.startswith(folders) and "--" in code
+        for text in unmarked_options(ast.parse(code))
+        if not text.startswith("shot.blend ")  # an example in the help
+    ]
+    assert found == []
 
 
 def test_a_value_cannot_pose_as_a_proposal():
     error = BadJobName(name="{@with-frames:with --frames}", reason="it is odd")
-    assert [part.proposal for part in error.marked_text.parts if part.proposal] == ["with-name"]
+    assert [part.proposal for part in error.marked_text.parts if part.proposal] == ["with-name"] * 2
+    assert [part.option for part in error.marked_text.parts if part.option] == ["--name"]
     assert str(error).startswith("The job name '{@with-frames:with --frames}' cannot be used")
     assert str(error).endswith("Choose another with --name.") and type(str(error)) is str
 
@@ -193,14 +228,44 @@ def test_proposals_survive_nesting_and_the_control_api():
     assert "wrong: a.png is missing. Pack it. Soon." in cleaned.reworded({"restore-files": "Pack {them}"})
 
 
-def test_a_refusal_without_proposals_has_only_the_released_fields():
-    error = BadConfig(field="a", where="b", reason="c", hint="")
-    assert set(to_json(Refusal.of(error))) == {"error", "kind", "exit_code"}
+def test_options_and_commands_come_from_the_format_string_alone():
+    text = marked(
+        "{file} needs --{key} or -o. Run `mesh show {job}`.", file="a --update b", key="fps", job="7f"
+    )
+    assert [part.option or part.command for part in ("shot: " + text).parts if not part.is_plain] == [
+        "--fps",
+        "-o",
+        "mesh show 7f",
+    ]
+    assert text == "a --update b needs --fps or -o. Run `mesh show 7f`."
+
+
+def test_a_proposal_that_names_an_option_is_reworded_once():
+    text = marked("Or {@allow-missing:use --allow-missing here}.")
+    assert text.reworded({"allow-missing": "tick it"}) == "Or tick it."
+
+
+def test_a_stored_refusal_keeps_its_parts():
+    body = PendingRequest("shot", "ada", "", "", (1,), None, "blender", b"")
+    press = Request(JobId(bytes(32)), RequestKind.PRESS, 1, body, as_of_ns=1)
+    refused = advance(press, Fail(marked("{file} needs --allow-scripts.", file="a --name b")), 2)
+
+    outcome = to_json(press_outcome(formats.decode(formats.encode(refused))))
+
+    reason = answers.of_press(outcome, outcome["shot"]["reason"])
+    assert for_blender(reason) == "a --name b needs “Run Scripts”."
 
 
 def test_the_add_on_finds_the_same_proposals_in_the_message_of_an_older_node():
     refusal = to_json(Refusal.of(CannotOpenPort(reason="no router answers", port=7401, host="this machine")))
-    assert older_nodes.refusal_parts(refusal) == refusal["parts"]
+    words = {
+        "friend-invites": "A",
+        "invite-at-public": "B{port}",
+        "invite-at-vpn": "C{port}",
+        "alternative": "D",
+    }
+    older = MarkedText(from_json(tuple[MessagePart, ...], older_nodes.refusal_parts(refusal)))
+    assert older.reworded(words) == from_json(Refusal, refusal).marked_text.reworded(words)
 
 
 def test_the_doctor_does_not_split_a_message_inside_a_path():
@@ -213,4 +278,4 @@ def test_the_doctor_does_not_split_a_message_inside_a_path():
 def test_an_upload_is_told_to_pack_a_missing_file_instead_of_restoring_it():
     refusal = _refusal(NotAsItIs(file="a.blend", reason=_missing_problem(["Restore it, or.png"])))
     assert "missing: Restore it, or.png. Pack it into the scene" in refusal.error
-    assert [part.proposal for part in refusal.parts if part.proposal] == ["allow-missing"]
+    assert {part.proposal for part in refusal.parts} == {"", "allow-missing"}

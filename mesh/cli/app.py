@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING, Any, NoReturn
 import click
 
 import mesh
+from mesh.cli.shared.marked_lines import announce_parts
 from mesh.cli.shared.misuse import misuse, print_error
 from mesh.cli.shared.pipes import drop_output, ignoring_closed_pipes
 from mesh.errors import ExitCode, MeshError, storage_error
@@ -333,6 +334,7 @@ def run() -> NoReturn:
 
 
 def _execute() -> NoReturn:
+    announce_parts()
     arguments = console.expand_home(sys.argv[1:])
     if warning := console.quoting_warning(arguments):
         click.echo(f"Note: {warning}", err=True)

@@ -25,7 +25,7 @@ from mesh.engines.options import chosen_options
 from mesh.engines.playback import Playback as Playback  # noqa: PLC0414 - part of the contract
 from mesh.engines.scene_access import SceneAccess
 from mesh.engines.scene_movie import MovieExport
-from mesh.errors import BadFrameSet, MeshError
+from mesh.errors import BadFrameSet, MeshError, marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import MAX_FRAME, format_frames
 from mesh.model.lanes import Lanes
@@ -548,7 +548,9 @@ class Engine(ABC, Generic[Options]):
         `builds` has those of the submitting machine first, then the others by the number of nodes that have them.
         """
         if not builds:
-            raise NoBuild(engine=self.name, which="", hint="`mesh nodes` lists the renderers of each node.")
+            raise NoBuild(
+                engine=self.name, which="", hint=marked("`mesh nodes` lists the renderers of each node.")
+            )
         return builds[0]
 
     def kept_whole_by(self, options: Options, build: str) -> str:  # noqa: ARG002 - most builds cut alike
@@ -582,7 +584,7 @@ class Engine(ABC, Generic[Options]):
 
     def without(self, options: Options, needs: Sequence[str]) -> str:  # noqa: ARG002 - most need nothing
         """The remedy to suggest if no node has everything that a job `needs`."""
-        return "`mesh engines` lists what each node offers."
+        return marked("`mesh engines` lists what each node offers.")
 
     def fallback(self, need: str) -> tuple[str, ...]:  # noqa: ARG002 - as above
         """The words of `mesh submit` with which a job does without a need, if there are any."""

@@ -53,7 +53,9 @@ def check_engine(engine: Engine[Any]) -> None:
     """Raises BadProgressive."""
     if not engine.sums_samples:
         raise BadProgressive(
-            reason=f"the renderer {engine.name} does not support that. Submit it without --progressive"
+            reason=marked(
+                "the renderer {name} does not support that. Submit it without --progressive", name=engine.name
+            )
         )
 
 

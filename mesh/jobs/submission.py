@@ -30,7 +30,7 @@ from mesh.engines.file_map import MAP_FILE, as_file, temporary_file
 from mesh.engines.options import pack
 from mesh.engines.playback_files import PLAYBACK_FILE, encode_playback, shared_look
 from mesh.engines.registry import engine_for
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes, joined
 from mesh.jobs import progressive as stills
 from mesh.jobs.behind_bake import why_not_behind_bake
 from mesh.jobs.files.extra import extra_patterns, find_extra, with_extra
@@ -168,7 +168,7 @@ class Prepared:
         why = self.engine.kept_whole_by(plan.options, build)
         is_cut_still = plan.picture.has_last_step and len(plan.frames) == 1 and not self.terms.progressive
         if why and is_cut_still:
-            warnings.append(f"one node renders all of this frame, because of {why}")
+            warnings.append("one node renders all of this frame, because of " + why)
         if self.terms.mix_builds and (why := self._why_unmixed(build, mesh)):
             warnings.append(f"this job does not mix builds, because {why}")
         if self.terms.in_order and mesh and not _has_here(mesh, Feature.QUEUES):
@@ -423,7 +423,7 @@ def unmet_needs(
     return NoBuild(
         engine=engine.name,
         which=f" with {' and '.join(lacking)}",
-        hint=" ".join(hints),
+        hint=joined(" ", hints),
         remedies=[tuple(words)] if is_enough else [],
     )
 

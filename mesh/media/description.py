@@ -8,6 +8,7 @@ from enum import StrEnum
 from fractions import Fraction
 from typing import Annotated
 
+from mesh.errors import marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.media import color_spaces
 from mesh.media.color_spaces import ColorSpace
@@ -171,11 +172,14 @@ def color_problem(color: ColorSpace | None, overrides: SourceOverrides) -> str:
     if overrides.colorspace:
         return ""
     if color is None:
-        return "its colour space is not supported. Name the one to use with --source-colorspace, such as srgb"
+        return marked(
+            "its colour space is not supported. Name the one to use with --source-colorspace, such as srgb"
+        )
     if color in color_spaces.HDR:
         short = next(name for name, one in color_spaces.NAMED.items() if one == color)
-        return (
-            "it has a high dynamic range, and movies and packages do not. Export an SDR version, "
-            f"or convert it with --source-colorspace {short} --view agx"
+        return marked(
+            "it has a high dynamic range, and movies and packages do not. Export an SDR version, or convert "
+            "it with --source-colorspace {short} --view agx",
+            short=short,
         )
     return ""

@@ -6,6 +6,7 @@ import re
 from collections.abc import Container, Sequence
 from dataclasses import replace
 
+from mesh.errors import marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.words import listed
 
@@ -85,7 +86,12 @@ def choose_layer(parts: Sequence[ImagePart], wanted: str) -> ImageLayer:
     if wanted:
         found = _called(layers, wanted) or (_called(layers, "") if wanted.lower() in _PICTURE_NAMES else None)
         return found or _unsettled(
-            layers[0], f"it has no layer {wanted!r}. Choose one of {names} with --source-layer"
+            layers[0],
+            marked(
+                "it has no layer {wanted!r}. Choose one of {names} with --source-layer",
+                wanted=wanted,
+                names=names,
+            ),
         )
     candidates = [one for one in colored if not _DATA_NAME.fullmatch(one.name)]
     if picture := next(filter(None, (_called(candidates, name) for name in _PICTURE_NAMES)), None):
@@ -98,7 +104,10 @@ def choose_layer(parts: Sequence[ImagePart], wanted: str) -> ImageLayer:
         return replace(likely[0], is_assumed=True)
     if not colored and (grey := _called(layers, "")):
         return grey
-    reason = f"none of its layers is known to be the picture. Choose one of {names} with --source-layer"
+    reason = marked(
+        "none of its layers is known to be the picture. Choose one of {names} with --source-layer",
+        names=names,
+    )
     return _unsettled((candidates or layers)[0], reason)
 
 

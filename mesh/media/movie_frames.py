@@ -15,6 +15,7 @@ from av.video.codeccontext import VideoCodecContext
 from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
 from numpy.typing import NDArray
 
+from mesh.errors import marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.conversion import SourceImage, in_full_range
 from mesh.media.description import NO_OVERRIDES, FieldOrder, PictureDescription, SignalRange, SourceOverrides
@@ -78,7 +79,9 @@ def read_timeline(path: Path, overrides: SourceOverrides = NO_OVERRIDES) -> Movi
             remedy="Export it again with a constant frame rate",
         )
     if not overrides.aspect and (len(frame_aspects) > 1 or len({one.aspect for one in clips}) > 1):
-        reason = "its clips have different pixel aspects. Export it again, or give them all one with --source-aspect"
+        reason = marked(
+            "its clips have different pixel aspects. Export it again, or give them all one with --source-aspect"
+        )
         raise UnsettledSource(name=path, reason=reason)
     aperture = next((one.aperture for one in clips if one.aperture not in (None, picture.stored_size)), crop)
     return MovieTimeline(picture, len(times), rate, times[0] * tick, has_sound, has_subtitles, aperture)

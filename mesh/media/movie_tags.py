@@ -10,6 +10,7 @@ import av
 from av.container import InputContainer
 from av.video.reformatter import ColorRange
 
+from mesh.errors import marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.media import color_spaces
 from mesh.media.color_spaces import REC601, REC709, REC2020, UNSPECIFIED
@@ -102,11 +103,13 @@ def describe_frame(
     orientation = _orientation(first.frame)
     unsettled = color_problem(None if frame.format.name.startswith("xyz") else color, overrides)
     if not (is_rgb or matrix or code == UNSPECIFIED):
-        unsettled = "its Y'CbCr matrix is not supported. If the tag is wrong, add --source-colorspace rec709"
+        unsettled = marked(
+            "its Y'CbCr matrix is not supported. If the tag is wrong, add --source-colorspace rec709"
+        )
     elif orientation is None:
         unsettled = "it is rotated by an odd angle. Export it upright"
     elif overrides.layer:
-        unsettled = "a movie has no layers. Leave out --source-layer"
+        unsettled = marked("a movie has no layers. Leave out --source-layer")
     assumed = {
         "color": UNSPECIFIED in (primaries, transfer),
         "matrix": not matrix,

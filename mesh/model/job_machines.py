@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from mesh.errors import joined
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.problems.fix import Fix
 
@@ -53,7 +54,7 @@ class JobMachines:
     @property
     def text(self) -> str:
         """The summary, the reasons and the fixes in one paragraph, without a final full stop."""
-        return ". ".join((self.reasons, *(fix.sentence for fix in self.fixes)))
+        return joined(". ", (self.reasons, *(fix.sentence for fix in self.fixes)))
 
 
 @dataclass(frozen=True, slots=True)

@@ -9,6 +9,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from enum import IntEnum, StrEnum
 
+from mesh.errors import MessagePart
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.controls import ScoutStatus
 from mesh.model.delivery import UNDER_WAY, DeliveryState
@@ -412,7 +413,10 @@ class JobStatus:
     """Set if the job is only a part of its shot. Only the submitting machine reports it, and nodes up to 0.5.0 do not."""
     doubt: Doubt | None = None
     """Set if the written files may no longer be the job's, as after a restore of the submitting machine's data folder."""
+    failure_parts: tuple[MessagePart, ...] = ()
+    """For a request that this node has refused, its failure in pieces. It is left out if nothing in it is marked."""
 
+    OMITTED_IF_EMPTY = ("failure_parts",)
     DERIVED_FIELDS = ("verdict", "verdict_reason", "folded", "subject")
 
     @property

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from datetime import datetime
+from functools import reduce
 
 _BUILD = 7
 """Letters of a build that tell it from others at a glance."""
@@ -57,7 +58,8 @@ def plural(count: int, word: str) -> str:
 def listed(names: Iterable[str]) -> str:
     """`ada`, `ada and grace`, `ada, grace and linus`."""
     *first, last = list(names) or [""]
-    return f"{', '.join(first)} and {last}" if first else last
+    # Unlike `join`, `+` keeps the parts of a `MarkedText`.
+    return reduce(lambda text, name: text + ", " + name, first) + " and " + last if first else last
 
 
 def picture(width: int, height: int, samples: int) -> tuple[str, ...]:

@@ -9,7 +9,7 @@ from datetime import datetime
 from fractions import Fraction
 from typing import NamedTuple
 
-from mesh.errors import Mistakes
+from mesh.errors import Mistakes, marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.subtitles.cues import track_title
 from mesh.packages import standards
@@ -145,13 +145,20 @@ class ImfSettings:
 
     def _check_quality(self) -> None:
         if self.lossless and (self.sub_level is not None or self.megabits is not None):
-            reason = "lossless frames have no bit rate limit. Leave out --sub-level and --bit-rate"
+            reason: str = marked(
+                "lossless frames have no bit rate limit. Leave out --sub-level and --bit-rate"
+            )
         elif self.lossless and self.psnr is not None:
-            reason = "lossless frames have no quality setting. Leave out --psnr"
+            reason = marked("lossless frames have no quality setting. Leave out --psnr")
         elif self.psnr is not None and self.psnr not in _PSNR_RANGE:
-            reason = f"--psnr must be from {_PSNR_RANGE[0]} to {_PSNR_RANGE[-1]} dB, not {self.psnr}"
+            reason = marked(
+                "--psnr must be from {lowest} to {highest} dB, not {psnr}",
+                lowest=_PSNR_RANGE[0],
+                highest=_PSNR_RANGE[-1],
+                psnr=self.psnr,
+            )
         elif self._is_broadcast and self.sub_level is not None:
-            reason = "the broadcast profiles have no sub levels. Choose their level with --main-level"
+            reason = marked("the broadcast profiles have no sub levels. Choose their level with --main-level")
         else:
             return
         raise BadPackageRequest(reason=reason)
@@ -179,8 +186,12 @@ class ImfSettings:
         else:
             return profile
         raise BadPackageRequest(
-            reason=f"the frames are {width}x{height}, but this kind of IMF needs {needs}. "
-            "Choose a size such as --resolution 1920x1080"
+            reason=marked(
+                "the frames are {width}x{height}, but this kind of IMF needs {needs}. Choose a size such as --resolution 1920x1080",
+                width=width,
+                height=height,
+                needs=needs,
+            )
         )
 
     def _broadcast_level(self, profile: int, samples: Fraction) -> tuple[int, int]:
@@ -189,8 +200,12 @@ class ImfSettings:
         allowed = [level for level in ((7,) if self.lossless else range(1, 6)) if samples <= limits[level][0]]
         if not allowed:
             raise BadPackageRequest(
-                reason=f"the broadcast profiles allow {limits[7][0] // 10**6} million samples a second, and these frames "
-                f"have {math.ceil(samples / 10**6)} million. Choose a lower --resolution, or leave out --profile"
+                reason=marked(
+                    "the broadcast profiles allow {limit} million samples a second, and these frames have {needed} "
+                    "million. Choose a lower --resolution, or leave out --profile",
+                    limit=limits[7][0] // 10**6,
+                    needed=math.ceil(samples / 10**6),
+                )
             )
         _check_choice("--main-level", self.main_level, allowed, " for this broadcast profile, size and rate")
         if self.lossless:
@@ -273,15 +288,23 @@ class PackageMetadata:
             if text is not None and (
                 not text.strip() or len(text) > _MAX_TEXT or _CONTROL_CHARACTER.search(text)
             ):
-                reason = f"{flag} must be one line of 1 to {_MAX_TEXT} characters, without control characters"
+                reason: str = marked(
+                    "{flag} must be one line of 1 to {max_text} characters, without control characters",
+                    flag=flag,
+                    max_text=_MAX_TEXT,
+                )
                 mistakes.add(BadPackageRequest(reason=reason))
             elif text is not None and not is_imf and name in IMF_ANNOTATIONS:
-                mistakes.add(BadPackageRequest(reason=f"{flag} applies only to IMF. Use --annotation"))
+                mistakes.add(
+                    BadPackageRequest(
+                        reason=marked("{flag} applies only to IMF. Use --annotation", flag=flag)
+                    )
+                )
         with mistakes:
             kinds = standards.IMF_CONTENT_KINDS if is_imf else standards.DCP_CONTENT_KINDS
             _check_choice("--content-kind", self.content_kind, kinds)
         if not is_imf and self.issue_date and self.issue_date.astimezone() > datetime.now().astimezone():
-            reason = (
+            reason = marked(
                 "its issue date is in the future, which DCP validators refuse. Choose an earlier --issue-date"
             )
             mistakes.add(BadPackageRequest(reason=reason))
@@ -296,7 +319,15 @@ def _either(choices: Iterable[object]) -> str:
 def _check_choice(flag: str, value: object, choices: Iterable[object], condition: str = "") -> None:
     choices = tuple(choices)
     if value is not None and value not in choices:
-        raise BadPackageRequest(reason=f"{flag} must be {_either(choices)}{condition}, not {value!r}")
+        raise BadPackageRequest(
+            reason=marked(
+                "{flag} must be {choices}{condition}, not {value!r}",
+                flag=flag,
+                choices=_either(choices),
+                condition=condition,
+                value=value,
+            )
+        )
 
 
 def _check_rate(package: str, rate: Fraction, rates: Iterable[Fraction | int]) -> None:
@@ -304,15 +335,24 @@ def _check_rate(package: str, rate: Fraction, rates: Iterable[Fraction | int]) -
     if rate not in names:
         nearest = min(names, key=lambda one: abs(one - rate))
         raise BadPackageRequest(
-            reason=f"{package} has {_either(names.values())} frames per second, not {float(rate):.5g}. "
-            f"Use --fps {names[nearest]} to play the same frames at that rate"
+            reason=marked(
+                "{package} has {choices} frames per second, not {rate:.5g}. Use --fps {nearest} to play the same frames at that rate",
+                package=package,
+                choices=_either(names.values()),
+                rate=float(rate),
+                nearest=names[nearest],
+            )
         )
 
 
 def _check_megabits(package: str, megabits: int, lowest: int, limit: int) -> None:
     if not lowest <= megabits <= limit // 1_000_000:
-        reason = (
-            f"--bit-rate must be from {lowest} to {limit // 1_000_000} Mbit/s for {package}, not {megabits}"
+        reason = marked(
+            "--bit-rate must be from {lowest} to {limit} Mbit/s for {package}, not {megabits}",
+            lowest=lowest,
+            limit=limit // 1_000_000,
+            package=package,
+            megabits=megabits,
         )
         raise BadPackageRequest(reason=reason)
 
@@ -321,6 +361,10 @@ def _check_fit(fit: FrameFit | None, source: Size, size: Size) -> None:
     _check_choice("--fit", fit, FrameFit)
     if fit == FrameFit.PAD and (source[0] > size[0] or source[1] > size[1]):
         raise BadPackageRequest(
-            reason=f"frames of {source[0]}x{source[1]} cannot be padded to {size[0]}x{size[1]}. "
-            "Use --fit fit to scale them down, or --fit fill to crop them"
+            reason=marked(
+                "frames of {source[0]}x{source[1]} cannot be padded to {size[0]}x{size[1]}. Use --fit fit to "
+                "scale them down, or --fit fill to crop them",
+                source=source,
+                size=size,
+            )
         )

@@ -18,14 +18,15 @@ from typing import Any
 import numpy as np
 import pytest
 
-from mesh.addon.render_mesh import program
+from mesh.addon.render_mesh import answers, older_nodes, program
 from mesh.addon.render_mesh.animation import Animation
 from mesh.addon.render_mesh.errands import Errand, Finding, Sending
 from mesh.addon.render_mesh.farm import Farm
 from mesh.addon.render_mesh.frames import buckets_of, frame_set, frames_left, output_pattern
 from mesh.addon.render_mesh.history import History
+from mesh.addon.render_mesh.messages import Message
 from mesh.addon.render_mesh.node import Node, NoNode, Refused
-from mesh.addon.render_mesh.option_names import SETTINGS
+from mesh.addon.render_mesh.option_names import SETTINGS, for_blender, options_in, proposes_libraries
 from mesh.addon.render_mesh.program import Installation
 from mesh.addon.render_mesh.words import (
     at_words,
@@ -34,12 +35,10 @@ from mesh.addon.render_mesh.words import (
     ended_words,
     farm_words,
     folded_lines,
-    for_blender,
     job_icon,
     lines_of,
     listed_jobs,
     listed_shots,
-    options_in,
     row_end,
     with_commands,
 )
@@ -49,12 +48,14 @@ from mesh.api.bodies.plans import InboxOutcome, ShotPlan, UpdateAction
 from mesh.api.convert import to_json
 from mesh.cli.local.addon import own_program
 from mesh.config.paths import Paths
+from mesh.errors import marked
 from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId
 from mesh.model.status import JobState
 from mesh.model.units import Grid, Unit
 from mesh.render.pixels import Payload, encode
 from tests.integration.test_commands import mesh_command
+from tests.support.addon_messages import received
 from tests.support.command_lab import as_toml, settings_for, write_program
 from tests.support.fake_service import FakeService, serving
 from tests.support.real_nodes import PATIENCE
@@ -211,35 +212,64 @@ def test_a_shot_has_one_row_which_mentions_older_jobs_that_have_a_problem_or_wor
     ]
 
 
-def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path) -> None:
-    said = "Restore it, or use --allow-missing to render without it."
+@pytest.fixture(params=["this release", "0.5.0"])
+def sent(request: pytest.FixtureRequest) -> Callable[..., Message]:
+    """Fills in a format string, and returns the message as the add-on gets it from a node."""
+    read = older_nodes.message if request.param == "0.5.0" else received
+    return lambda template, **values: read(marked(template, **values))
+
+
+def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path, sent: Any) -> None:
+    said = sent("Restore it, or {@allow-missing:use --allow-missing} to render without it.")
     assert for_blender(said) == "Restore it, or use “Allow Missing Files” to render without it."
-    assert options_in(for_blender(said)) == ["--allow-missing"]
+    assert options_in("shot: " + for_blender(said)) == ["--allow-missing"]
     helped = mesh_command(tmp_path, "submit", "shot.blend", "--help").stdout
     assert all(option in helped for option in SETTINGS)
 
 
-def test_an_option_is_renamed_only_outside_a_command() -> None:
+def test_an_option_is_renamed_only_outside_a_command(sent: Any) -> None:
     command = "`mesh submit a.blend --frame-timeout 12h --allow-missing`"
-    assert for_blender(f"Set --frame-timeout, or run {command}, or use --allow-missing") == (
+    assert for_blender(sent(f"Set --frame-timeout, or run {command}, or use --allow-missing")) == (
         f"Set “Frame Timeout”, or run {command}, or use “Allow Missing Files”"
     )
 
 
-def test_commands_that_the_program_proposes_can_be_copied() -> None:
-    said = "`mesh engines` lists them. Install it with `mesh engines install blender 4.2`."
+def test_commands_that_the_program_proposes_can_be_copied(sent: Any) -> None:
+    said = sent(
+        "`mesh engines` lists them. Install it with `mesh engines install blender {build}`.", build=4.2
+    )
     assert with_commands(said) == (said, ["mesh engines", "mesh engines install blender 4.2"])
     command = "mesh collect 7f3a-91c2 --deliver --frames 1,3-9x2 --overwrite"
-    assert with_commands(f"Replace them with `{command}`")[1] == [command]
-    assert with_commands("join them with: ffmpeg -i 'a b'", "/my film") == (
+    assert with_commands(sent("Replace them with `{command}`", command=command))[1] == [command]
+    assert with_commands(sent("Run `mesh show {name}`", name="a; rm -r b"))[1] == []
+    movie = sent("join them {@encode-frames:with: {command}}", command="ffmpeg -i 'a b'")
+    assert with_commands(movie, "/my film") == (
         "join them with this command:",
         ["cd '/my film' && ffmpeg -i 'a b'"],
     )
 
 
+@pytest.mark.parametrize(
+    "name",
+    ["a --allow-scripts b", "“Run Scripts”", "`mesh leave`", "a with: ffmpeg -i b", "“Library Folders”"],
+)
+def test_a_file_name_or_another_machines_failure_is_shown_as_it_is_and_offers_nothing(name: str) -> None:
+    (failure,) = answers.failures(to_json(job_status("shot", 0, failures=(name,))))
+    for text in (for_blender(received(marked("{name}", name=name))), for_blender(failure)):
+        assert (with_commands(text), options_in(text), proposes_libraries(text)) == ((name, []), [], False)
+
+
+def test_a_commands_error_arrives_in_parts(tmp_path: Path) -> None:
+    installation = Installation(str(Path(sys.executable).with_name("mesh")))
+    installation.home = str(tmp_path)
+    trouble = installation.run(["submit", "a --name b.glb", "--overwrite", "--skip-existing"])
+    assert "a --name b.glb" in for_blender(trouble)
+    assert "turning off Output > Overwrite cannot be used together" in for_blender(trouble)
+
+
 @pytest.mark.parametrize("name", ["a with: rm -r b", "a with: ffmpeg -h; rm -r b", "`mesh jobs; rm -r b`"])
 def test_the_name_of_a_file_brings_no_other_command(name: str) -> None:
-    assert with_commands(f"it is missing: {name}")[1] == []
+    assert with_commands(older_nodes.message(f"it is missing: {name}"))[1] == []
 
 
 @pytest.mark.parametrize(

@@ -13,13 +13,16 @@ import platformdirs.unix
 import pytest
 
 from mesh.addon.render_mesh import system
+from mesh.addon.render_mesh.option_names import for_blender
 from mesh.addon.render_mesh.program import BundledInstallation, Installation, Output
 from mesh.addon.render_mesh.runtime import CannotInstall, Runtimes
-from mesh.addon.render_mesh.words import for_blender, with_commands
+from mesh.addon.render_mesh.words import with_commands
 from mesh.cli import handover
 from mesh.cli.local.admission import CodeNeeded
 from mesh.config.extension import registered_blenders
 from mesh.config.paths import Paths
+from mesh.errors import marked
+from tests.support.addon_messages import received
 from tests.support.real_nodes import PATIENCE
 from tools.harness.processes import running_mesh
 
@@ -125,12 +128,15 @@ def test_commands_are_copied_in_a_form_that_the_terminal_runs(tmp_path, monkeypa
 
     monkeypatch.setattr(system, "WINDOWS", True)
     assert system.call(r"C:\Ann's\python.exe") == r"& 'C:\Ann''s\python.exe'"
-    _, commands = with_commands("Encode it with: ffmpeg -i a.png", "D:\\it’s $x")
+    _, commands = with_commands(
+        received(marked("Encode it {@encode-frames:with: {command}}", command="ffmpeg -i a.png")),
+        "D:\\it’s $x",
+    )
     assert commands == ["Set-Location -LiteralPath 'D:\\it’’s $x'; if ($?) { ffmpeg -i a.png }"]
 
 
 def test_a_farm_on_the_network_is_answered_with_buttons():
-    text = for_blender(str(CodeNeeded(name="studio")))
+    text = for_blender(received(CodeNeeded(name="studio")))
 
     assert "“Join a Farm”" in text and "“Start a New Farm”" in text and "`" not in text
 

@@ -9,11 +9,11 @@ from pathlib import Path
 import click
 import pytest
 
-from mesh.addon.render_mesh import system
+from mesh.addon.render_mesh import older_nodes, system
 from mesh.addon.render_mesh.inbox import Request
 from mesh.addon.render_mesh.library_folders import LibraryFolders
+from mesh.addon.render_mesh.option_names import for_blender, options_in, proposes_libraries
 from mesh.addon.render_mesh.program import Installation
-from mesh.addon.render_mesh.words import for_blender, options_in
 from mesh.cli.options.spec import typed_spec
 from mesh.config.settings import NodeConfig
 from mesh.engines.registry import engine
@@ -28,6 +28,7 @@ from mesh.model.ids import JobId
 from mesh.services.requests.presses import read_press
 from mesh.services.requests.specs import spec_of
 from mesh.system import locations
+from tests.support.addon_messages import received
 from tests.support.command_lab import settings_for
 from tests.week.drive import SimulatedDrive
 
@@ -88,7 +89,7 @@ def prepared(home, spec):
 def refusal(home, spec):
     with pytest.raises(MeshError) as raised:
         prepared(home, spec)
-    return for_blender(str(raised.value))
+    return for_blender(received(raised.value))
 
 
 def test_the_refusal_names_the_folder_that_lets_the_press_through(home, installation, monkeypatch):
@@ -96,7 +97,7 @@ def test_the_refusal_names_the_folder_that_lets_the_press_through(home, installa
     monkeypatch.setenv(VARIABLE, installation.press_environment()[VARIABLE])
     message = refusal(home, pressed(home, installation, "maps/wood.png"))
     assert message.endswith(f"""add "{home}/maps" under “Library Folders” in this add-on's preferences.""")
-    assert options_in(message) == ["--allow-outside"]
+    assert options_in(message) == ["--allow-outside"] and proposes_libraries(message)
 
     installation.libraries.add(f"{home}/maps/")
 
@@ -224,7 +225,7 @@ def test_a_folder_that_the_list_would_refuse_is_not_proposed_for_it(home, instal
 def test_the_advice_of_a_node_that_ignores_the_list_is_shown_as_it_is():
     advice = 'To allow them for every scene, add this line at the top of /a/mesh.toml: libraries = ["/maps"]'
 
-    assert for_blender(advice) == advice
+    assert for_blender(older_nodes.message(advice)) == advice
 
 
 def test_the_advice_of_an_older_node_that_reads_the_list_names_it():
@@ -232,7 +233,7 @@ def test_the_advice_of_an_older_node_that_reads_the_list_names_it():
         'To allow such library folders for every scene, add this line at the top of /a: libraries = ["/maps"]'
     )
 
-    assert 'add "/maps" under “Library Folders”' in for_blender(advice)
+    assert 'add "/maps" under “Library Folders”' in for_blender(older_nodes.message(advice))
 
 
 @pytest.mark.parametrize("text", ["", "[", json.dumps("/maps"), json.dumps({"/maps": 1}), "[1]"])

@@ -63,7 +63,7 @@ def test_a_huge_viewport_is_rendered_at_the_largest_size_that_nodes_accept():
         (status(LiveState.DONE, samples=8, machines=("ada",)), False, "Updating · 1 machine"),
         (status(samples=3, total=8, machines=("ada", "grace")), True, "Sample 3 of 8 · 2 machines"),
         (status(LiveState.RESTING, samples=8), True, "Done, 8 samples"),
-        (status(LiveState.FAILED, message="Use --allow-scripts."), True, "Use “Run Scripts”."),
+        (status(LiveState.FAILED, message="It failed on ada: --name."), True, "It failed on ada: --name."),
     ],
 )
 def test_the_status_line_never_calls_an_outdated_picture_done(session, is_current, text):

@@ -7,17 +7,21 @@ from dataclasses import replace
 
 import pytest
 
+from mesh.addon.render_mesh import older_nodes
 from mesh.addon.render_mesh.older_nodes import job_problems
+from mesh.addon.render_mesh.option_names import for_blender
 from mesh.addon.render_mesh.problems import offer_key
-from mesh.addon.render_mesh.words import at_words, for_blender, row_end
+from mesh.addon.render_mesh.words import at_words, row_end
 from mesh.api.convert import to_json
 from mesh.api.older_nodes import job_with_problems
+from mesh.errors import marked
 from mesh.model.problems.fix import Action, FixRequest, FixRole
 from mesh.model.problems.kinds import job_controls, job_machines
 from mesh.model.problems.problem import Outlook, Problem, ProblemSubject, Topic
 from mesh.model.requests import BlockerKind
 from mesh.model.status import JobState
 from mesh.model.status_problems import ref_of, with_problem
+from tests.support.addon_messages import received
 from tests.support.panel_stand_in import Panel
 from tests.support.statuses import job_status, mesh_status
 
@@ -163,4 +167,6 @@ def test_the_panel_and_the_terminal_make_the_same_of_an_older_nodes_wait(fields)
     ["shot--update.blend", "/film/--name/a", "--updated", "run it with: mesh edit 7f3a --start-at now"],
 )
 def test_only_a_whole_option_outside_a_command_gets_the_name_of_its_control(text):
-    assert for_blender(f"Use --update for {text}") == f"Use “Update” for {text}"
+    template = f"Use --update for {text}"
+    for message in (received(marked(template)), older_nodes.message(template)):
+        assert for_blender(message) == f"Use “Update” for {text}"

@@ -17,8 +17,8 @@ from mesh.config.watch import WatchConfig
 from mesh.engines.options import option
 from mesh.engines.registry import engine
 from mesh.engines.sleep import Sleep
-from mesh.errors import MeshError, Mistakes
-from mesh.jobs.inputs.job_files.reading import parse_job_file
+from mesh.errors import MeshError, Mistakes, marked
+from mesh.jobs.inputs.job_files.reading import BadJobFile, parse_job_file
 from mesh.jobs.inputs.job_files.specs import entry_spec
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.json_specs import spec_from_json, with_local_paths
@@ -232,6 +232,7 @@ def test_a_field_without_a_permission_is_refused_whatever_the_owner_allows(monke
     [
         ("Add --overwrite to replace them.", "Add overwrite = true to replace them."),
         ("Choose another with -o.", "Choose another with the key output."),
+        ("Use --device cpu.", 'Use device = "cpu".'),
         ("such as --frames=3", "such as frames = 3"),
         ("See `mesh submit --overwrite`.", None),
         ("Run: mesh encode shot -o a.mp4", None),
@@ -239,7 +240,11 @@ def test_a_field_without_a_permission_is_refused_whatever_the_owner_allows(monke
     ],
 )
 def test_advice_for_a_watched_file_names_keys(message, advice):
-    assert in_terms_of_keys(message) == (advice or message)
+    assert in_terms_of_keys(marked(message)) == (advice or message)
+    assert (
+        in_terms_of_keys(BadJobFile("a.toml", marked(message)).marked_text) == f"a.toml: {advice or message}"
+    )
+    assert in_terms_of_keys(marked("{file}", file=message)) == message
 
 
 def test_the_options_for_sound_and_source_reach_the_package(tmp_path):

@@ -7,7 +7,6 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.addon.render_mesh.words import for_blender, with_commands
 from mesh.model.controls import JobControls
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot, short
@@ -102,7 +101,7 @@ def test_a_shot_has_the_warning_of_its_bake():
 
     (text,) = (stall.message for stall in stalled_frames(context, views, views.job(shot)))
     assert text.startswith("desk: in bake, frame 1 has shown no progress")
-    assert with_commands(for_blender(text))[1] == [f"mesh edit {short(inputs.job)} --frame-timeout 12h"]
+    assert text.endswith(f"`mesh edit {short(inputs.job)} --frame-timeout 12h`")
 
 
 def test_repeating_a_fraction_is_no_progress():

@@ -12,7 +12,7 @@ from dataclasses import replace
 
 import pytest
 
-from mesh.addon.render_mesh.words import for_blender, job_icon, with_commands
+from mesh.addon.render_mesh.words import job_icon
 from mesh.api.convert import to_json
 from mesh.jobs.results.polling import Poller
 from mesh.model.verdict import Verdict
@@ -103,7 +103,7 @@ def test_frames_and_movie_are_held_at_every_boot_and_every_view_says_why(film, r
     assert "not written, held" in succeed(film, "jobs")
     status = next(job for job in json.loads(succeed(film, "jobs", "--json")) if job["job"] == old.job)
     assert (status["delivery"], REASON in status["verdict_reason"]) == ("held", True)
-    in_panel = with_commands(for_blender(status["delivery_waiting"]))[1]
+    in_panel = [fix["command"] for problem in status["problems"] for fix in problem["fixes"]]
     assert (job_icon(status), in_panel[0]) == ("ERROR", f"mesh collect {old.short} --deliver --overwrite")
     until(film, lambda: to_json(film.client(RACK).job(old.job).status)["verdict"] == "held")
 

@@ -9,6 +9,7 @@ import bpy
 
 from . import addon_usage, session, widgets
 from .addon_choices import CHOICES, AddonChoices
+from .option_names import named
 
 _REST = 200
 """After inspecting the file, the panel waits this many times as long before it does so again."""
@@ -71,7 +72,9 @@ def draw_questions(context, layout):
             button.module, button.choice = name, choice
     trust = context.window_manager.render_mesh
     if not trust.allow_scripts and words():
-        widgets.message(context, layout.box(), "This file's add-ons need “Run Scripts”.", "PLUGIN")
+        widgets.message(
+            context, layout.box(), "This file's add-ons need " + named("--allow-scripts") + ".", "PLUGIN"
+        )
 
 
 class RENDER_MESH_OT_addon(bpy.types.Operator):

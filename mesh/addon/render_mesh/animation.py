@@ -9,12 +9,14 @@ import threading
 import time
 from contextlib import suppress
 
+from . import answers
 from .errands import Sending
 from .farm import AGAIN
 from .frames import frame_files, frames_left
 from .inbox import Request
+from .messages import joined
 from .node import NoNode, Refused
-from .option_names import SETTINGS, UPDATE
+from .option_names import UPDATE, for_file_browser
 from .system import created_seconds
 from .words import ENDED, UNDER_WAY, cut_short_words, delivery_words
 
@@ -90,12 +92,14 @@ class Animation(Sending):
         if shot is None:
             self.stage = "cancelled"
             return ""
+        reason = answers.of_press(outcome, shot["reason"])
         if shot["action"] == "failed":
-            return shot["reason"]
-        reason = shot["reason"]
+            return reason
         if reason and outcome["job"] and shot["action"] == "submit":  # the note outlasts its cause
-            reason = f"sent because {reason}"
-        for text in filter(None, (*outcome["notes"], reason, *shot["left"])):
+            reason = "sent because " + reason
+        notes = [answers.of_press(outcome, text) for text in outcome["notes"]]
+        left = [answers.of_press(outcome, text) for text in shot["left"]]
+        for text in filter(None, (*notes, reason, *left)):
             self._add_note(text)
         self._stale = _STALE if shot["stays_stale"] else ""
         if outcome["job"]:
@@ -175,7 +179,7 @@ class Animation(Sending):
             elif delivery["written"]:
                 self.notes.append(cut_short_words(delivery["written"]))
         elif job["state"] == "failed":
-            return " ".join(job["failures"]) or "The job failed."
+            return joined(answers.failures(job)) or "The job failed."
         return ""
 
     def _has_pending_part(self, job):
@@ -206,11 +210,8 @@ class Batch(Animation):
         self._of_other_files = of_other_files
 
     def do(self):
-        """The panel's checkboxes do not apply to other files, so their messages must not show them."""
         trouble = super().do()
-        for option, name in SETTINGS.items() if self._of_other_files else ():
-            trouble = trouble.replace(option, f"{name} in the file browser")
-        return trouble
+        return for_file_browser(trouble) if self._of_other_files else trouble
 
     def _note_complete(self):
         if "--update" not in self._words:

@@ -13,7 +13,8 @@ import bpy
 from . import attach, edits, missing_links, session, widgets
 from .errands import Errand
 from .operators import Sender, file_name
-from .words import for_blender, unsaved_words
+from .option_names import for_blender
+from .words import unsaved_words
 
 _CHANGED = "The bake is ready, but the scene has changed since it was sent, so the caches may not fit it."
 

@@ -11,12 +11,15 @@ import time
 import traceback
 from contextlib import suppress
 
+from . import answers
 from .arrived import Arrived
 from .farm import NotStarted
 from .frames import buckets_of, planes_of
+from .messages import joined, message_of, parts_of
 from .node import NoNode, Refused
+from .option_names import for_blender
 from .runtime import CannotInstall
-from .words import at_words, changed_words, for_blender, unforeseen
+from .words import at_words, changed_words, unforeseen
 
 COMING = 600.0
 """Seconds that a picture may take from other nodes to this computer."""
@@ -63,7 +66,7 @@ class Errand:
                 "Its jobs continue on the other machines, or when you start it here again."
             )
         except (Refused, NotStarted, CannotInstall) as error:
-            self.trouble = for_blender(str(error))
+            self.trouble = for_blender(message_of(error))
         except OSError as error:
             self.trouble = f"{error.filename or 'Render farm'}: {error.strerror}"
         except Exception as error:  # noqa: BLE001 - else it would look as if all had gone well
@@ -172,7 +175,7 @@ class Sending(Errand):
     def _hear(self, event):
         if event["event"] == "submitted":
             for note in event.get("notes", ()):
-                self._add_note(note["text"])
+                self._add_note(answers.plan_note(note))
             self._take_job(event["job"])
 
     def _take_job(self, job):
@@ -190,7 +193,7 @@ class Sending(Errand):
     def _note(self, line):
         """Notes about this machine are not part of the plan, and a program up to 0.2.0 only prints its notes."""
         if line.startswith("Note: "):
-            self._add_note(line[len("Note: ") :])
+            self._add_note(line.removeprefix("Note: "))
         elif not self.job:
             self.stage = line[:1].lower() + line[1:].rstrip(".")
 
@@ -229,7 +232,7 @@ class Sending(Errand):
             if job["state"] == "cancelled":
                 return ""
             if job["state"] == "failed":
-                return " ".join(job["failures"]) or "The job failed."
+                return joined(answers.failures(job)) or "The job failed."
             if self.watched and job["buckets_total"] > 1 and not job.get("progressive"):
                 before, planes = planes, planes_of(self.shown_pass, self.content["picture"]["planes"])
                 if planes != before:
@@ -357,7 +360,7 @@ class Asking(Errand):
         try:
             self.answer = self._request()
         except Refused as refused:
-            self.refusal = refused.parts
+            self.refusal = parts_of(message_of(refused))
             raise
 
 

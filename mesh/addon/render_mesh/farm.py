@@ -158,6 +158,7 @@ class Farm:
             # On Windows, the working folder of a process cannot be renamed or removed.
             self.started = process = self.installation.start(
                 words,
+                with_parts=True,
                 cwd=os.path.expanduser("~"),
                 stdin=subprocess.PIPE,
                 stdout=subprocess.DEVNULL,

@@ -2,13 +2,15 @@
 """Invites a machine over the internet, and shows whether the router's port is open."""
 
 from functools import partial
+from itertools import groupby
 from typing import Any
 
 import bpy
 
 from . import joining, session, widgets
 from .errands import Asking
-from .words import for_blender
+from .messages import Message, Part, parts_of
+from .option_names import for_blender
 
 _ROLES = (
     ("worker", "Worker", "Only renders"),
@@ -50,15 +52,17 @@ def draw_button(context: Any, layout: Any) -> None:
 
 
 def _draw_refusal(context: Any, layout: Any, errand: Any) -> None:
-    paragraphs = ["" if errand.refusal else errand.trouble]
-    for part in errand.refusal:
-        if part["proposal"] == "alternative":
-            paragraphs.append("")
-        elif part["proposal"] in _PROPOSALS:
-            paragraphs[-1] += _PROPOSALS[part["proposal"]].format_map(part["facts"])
+    paragraphs: list[list[Part]] = [[]]
+    for proposal, group in groupby(
+        errand.refusal or parts_of(errand.trouble), lambda part: part.get("proposal")
+    ):
+        if proposal == "alternative":
+            paragraphs.append([])
+        elif proposal in _PROPOSALS:
+            paragraphs[-1].append({"text": _PROPOSALS[proposal].format_map(next(group)["facts"])})
         else:
-            paragraphs[-1] += for_blender(part["text"])
-    cause, *alternatives = map(str.strip, paragraphs)
+            paragraphs[-1] += group
+    cause, *alternatives = (for_blender(Message(parts)) for parts in paragraphs)
     widgets.message(context, layout, cause, "ERROR")
     for alternative in alternatives:
         widgets.write(context, layout, alternative, "DOT")

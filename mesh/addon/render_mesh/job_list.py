@@ -7,15 +7,15 @@ from functools import partial
 
 import bpy
 
-from . import machines, problem_rows, problems, session, writes
+from . import answers, machines, problem_rows, problems, session, writes
 from .animation import frames_due
 from .missing_files import draw_missing
+from .option_names import for_blender
 from .widgets import Dialog, SubPanel, explain, message, note, progress, write
 from .words import (
     counted,
     delivery_words,
     ended_words,
-    for_blender,
     job_icon,
     leading_job,
     listed_jobs,
@@ -200,7 +200,7 @@ def _draw_job(context, layout, job: dict) -> None:
     for problem in problems.of_job(job):
         problem_rows.draw(context, column, problem, drawn=drawn)
     above = [session.session.refusal, *(sending.trouble for sending in session.session.reported)]
-    for failure in map(for_blender, job["failures"][:2] if state not in ("done", "cancelled") else ()):
+    for failure in map(for_blender, answers.failures(job)[:2] if state not in ("done", "cancelled") else ()):
         if not any(failure in text for text in above):
             message(context, column, failure, "ERROR")
     for text in verdict_notes(job, time.time()):
@@ -246,7 +246,7 @@ def _draw_buttons(layout, job: dict) -> list[str]:
 def draw_warnings(context, layout, job: dict) -> None:
     stalls = {problem["message"] for problem in job.get("problems", ())}  # those are warnings too
     for warning in [warning for warning in job.get("warnings", ()) if warning not in stalls][:3]:
-        note(context, layout, f"Warning from {for_blender(warning)}", "ERROR")
+        note(context, layout, "Warning from " + for_blender(answers.of_job(job, warning)), "ERROR")
 
 
 CLASSES = (

@@ -6,7 +6,7 @@ import os
 import bpy
 
 from .library_folders import LibraryFolders
-from .words import LIBRARIES
+from .option_names import LIBRARIES
 
 
 def stored() -> LibraryFolders:

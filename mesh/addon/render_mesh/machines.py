@@ -3,9 +3,10 @@
 
 import bpy
 
-from . import encoder, internet, joining, problem_rows, problems, session, widgets
+from . import answers, encoder, internet, joining, problem_rows, problems, session, widgets
 from .errands import Running
-from .words import blender_words, counted, for_blender
+from .option_names import for_blender
+from .words import blender_words, counted
 
 SHOWN = 12
 """The web page lists more machines than this."""
@@ -53,7 +54,9 @@ def draw_for_job(context, layout, job):
     buttons = [fix for fix in fixes if _is_button(fix)]
     if not any(isinstance(problem["facts"].get("reasons"), str) for problem in shown):
         details = [group["text"] for group in machines["unable"]]
-        details += [for_blender(fix["text"]) for fix in fixes if fix not in buttons]
+        details += [
+            for_blender(answers.of_job(job, answers.fix_text(fix))) for fix in fixes if fix not in buttons
+        ]
         icon = "DESKTOP" if machines["able"] else "ERROR"
         widgets.note(context, layout, machines["summary"], icon, details=details)
     if unable := {node for group in machines["unable"] for node in group["nodes"]}:

@@ -9,7 +9,7 @@ import json
 import shutil
 from urllib.parse import urlencode
 
-from . import older_nodes, system
+from . import answers, system
 
 ANSWERS = 30.0
 """Seconds of silence, beyond the time that it was asked to wait, after which the node counts as gone."""
@@ -22,11 +22,9 @@ class NoNode(Exception):
 class Refused(Exception):
     """The node has refused a request. The message is for people, and `kind` for programs."""
 
-    def __init__(self, sentence, kind="", parts=()):
+    def __init__(self, sentence, kind=""):
         super().__init__(sentence)
         self.kind = kind
-        self.parts = parts
-        """The message in pieces, each with its `text` and the name of its `proposal`, if it makes one."""
 
 
 class Node:
@@ -72,8 +70,7 @@ class Node:
             answer = connection.getresponse()
             if answer.status != 200:
                 refusal = json.load(answer)
-                parts = refusal.get("parts") or older_nodes.refusal_parts(refusal)
-                raise Refused(refusal["error"], refusal["kind"], parts)
+                raise Refused(answers.refusal(refusal), refusal["kind"])
             return read(answer)
         except (http.client.HTTPException, ConnectionError, TimeoutError, FileNotFoundError) as error:
             raise NoNode from error

@@ -7,6 +7,8 @@ The add-on cannot import `mesh/api/older_nodes.py`, so a test compares the two.
 import re
 from typing import Any
 
+from .messages import Message, Part
+
 Json = dict[str, Any]
 
 _ROUTINE_BLOCKERS = (None, "jobs", "earlier-request", "node")
@@ -22,23 +24,46 @@ _INVITES = {
     r"(?<= )\(\d\)(?= )": "alternative",
 }
 """The proposals of the error `CannotOpenPort`."""
+_MENTION = re.compile(
+    r"`(?P<command>mesh [^`]*)`"
+    r"|(?<= )with: (?P<ffmpeg>ffmpeg .*)"
+    r"|(?<= with: )mesh [^;]*"  # its options are meant for a terminal
+    r"|(?P<libraries>“Library Folders”)"
+    r"|(?<![^\s(])(?P<option>--device \w+|--[a-z][a-z-]*|-o)(?![\w=-])"
+)
 
 
-def with_library_advice(message: str) -> str:
+def message(text: str) -> Message:
+    """Find the options and commands in a text of such a node, or of its program."""
     advice = r"To allow them for every scene, add \1 under “Library Folders” in this add-on's preferences."
-    return _LIBRARIES_LINE.sub(advice, message)
+    text = _LIBRARIES_LINE.sub(advice, text)
+    parts: list[Part] = []
+    end = 0
+    for found in _MENTION.finditer(text):
+        parts += ({"text": text[end : found.start()]}, _mention(found))
+        end = found.end()
+    return Message([*parts, {"text": text[end:]}])
 
 
-def refusal_parts(refusal: Json) -> list[Json]:
+def _mention(found: re.Match[str]) -> Part:
+    if found["ffmpeg"]:
+        return {"text": found[0], "proposal": "encode-frames", "facts": {"command": found["ffmpeg"]}}
+    if found["libraries"]:
+        return {"text": found[0], "proposal": "library-folders", "facts": {}}
+    return {"text": found[0], "option": found["option"] or "", "command": found["command"] or ""}
+
+
+def refusal_parts(refusal: Json) -> list[Part]:
     """Return the `parts` of a refusal that has none."""
-    message, parts, end = refusal["error"], [], 0
+    text, end = refusal["error"], 0
+    parts: list[Part] = []
     patterns = _INVITES if refusal["kind"] == "CannotOpenPort" else {}
-    proposals = [(found, name) for form, name in patterns.items() for found in re.finditer(form, message)]
+    proposals = [(found, name) for form, name in patterns.items() for found in re.finditer(form, text)]
     for found, name in sorted(proposals, key=lambda proposal: proposal[0].start()):
-        parts.append({"text": message[end : found.start()], "proposal": "", "facts": {}})
+        parts += message(text[end : found.start()]).parts
         parts.append({"text": found[0], "proposal": name, "facts": found.groupdict()})
         end = found.end()
-    return [*parts, {"text": message[end:], "proposal": "", "facts": {}}]
+    return [*parts, *message(text[end:]).parts]
 
 
 def farm_problems(status: Json) -> list[Json]:

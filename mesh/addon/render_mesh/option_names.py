@@ -1,10 +1,10 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """What the program's options and commands are called in the panel. It does not use Blender.
 
-Their names never change once they are released, so this works with any wording and with any release of the node.
+They are found in the parts of a message, and never in its text.
 """
 
-import re
+from .messages import Message, Part, parts_of
 
 SETTINGS = {
     "--allow-scripts": "Run Scripts",
@@ -14,7 +14,8 @@ SETTINGS = {
 }
 CHECKBOXES = {**SETTINGS, "--progressive": "Progressive"}
 UPDATE = "Update"
-ON_PROCESSORS = "Options > Device set to “Processors”"
+LIBRARIES = "Library Folders"
+ON_PROCESSORS = "--device cpu"
 _LABELS = {
     **CHECKBOXES,
     "--update": UPDATE,
@@ -23,23 +24,54 @@ _LABELS = {
     "--no-split": "Keep Frames Whole",
     "--frame-timeout": "Frame Timeout",
     "--start-at": "Start At",
-    "`mesh invite`": "Invite a Machine",
-    "`mesh join --code`": "Join a Farm",
-    "`mesh join --create`": "Start a New Farm",
+    "mesh invite": "Invite a Machine",
+    "mesh join --code": "Join a Farm",
+    "mesh join --create": "Start a New Farm",
 }
 _NAMES = {
     **{name: f"“{label}”" for name, label in _LABELS.items()},
     "-o": "the output path",
     "--overwrite": "“Render Animation” with Output > Overwrite on",
     "--skip-existing": "turning off Output > Overwrite",
-    "--device cpu": ON_PROCESSORS,
+    ON_PROCESSORS: "Options > Device set to “Processors”",
     "--device gpu": "Options > Device set to “Graphics Cards”",
     "--device any": "Options > Device set to “Any Device”",
 }
-_COMMAND = r"`mesh [^`]*`|(?<= with: )(?:mesh|ffmpeg) [^;]*"
-_OPTION = r"(?<![^\s(])(?:--device \w+|--[a-z][a-z-]*|-o)(?![\w=-])"
 
 
-def with_panel_names(text: str) -> str:
-    """Any other command is meant for a terminal, so it keeps its options."""
-    return re.sub(f"{_COMMAND}|{_OPTION}", lambda found: _NAMES.get(found[0], found[0]), text)
+def for_blender(text: str) -> Message:
+    """Give the options and commands of a message the names of the panel's controls. Any other command is meant for a terminal."""
+    return Message(map(_worded, parts_of(text)))
+
+
+def _worded(part: Part) -> Part:
+    if part.get("option") in _NAMES:
+        return {**part, "text": _NAMES[part["option"]]}
+    if part.get("command") in _NAMES:
+        return {**part, "text": _NAMES[part["command"]], "command": ""}
+    return part
+
+
+def for_file_browser(text: str) -> Message:
+    """The panel's checkboxes do not apply to other files, so their messages must not offer them."""
+    return Message(
+        {"text": f"{SETTINGS[part['option']]} in the file browser"}
+        if part.get("option") in SETTINGS
+        else part
+        for part in parts_of(text)
+    )
+
+
+def named(option: str) -> Message:
+    """Return the name of an option for one of the add-on's own messages, which then offers its checkbox."""
+    return Message([{"text": _NAMES[option], "option": option}])
+
+
+def options_in(text: str) -> list[str]:
+    """Return the options that a message names, and that the panel can draw a control for."""
+    options = {part.get("option") for part in parts_of(text)}
+    return [option for option in (*CHECKBOXES, ON_PROCESSORS) if option in options]
+
+
+def proposes_libraries(text: str) -> bool:
+    return any(part.get("proposal") == "library-folders" for part in parts_of(text))

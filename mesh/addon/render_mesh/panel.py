@@ -83,7 +83,7 @@ class RENDER_PT_mesh(bpy.types.Panel):
         if job and not is_listed:
             job_list.draw_warnings(context, self.layout, job)
         for text in sending.notes:
-            note(context, self.layout, f"{sending.name}: {text}", folder=sending.folder)
+            note(context, self.layout, f"{sending.name}: " + text, folder=sending.folder)
         if sending.folder and sending.is_over:
             if sending.other_folders or not is_listed:
                 note(context, self.layout, _folder_words(sending), "FILE_FOLDER")

@@ -6,8 +6,9 @@ from typing import Any
 
 import bpy
 
-from . import joining, problems, session, widgets
-from .words import for_blender, without_backticks
+from . import answers, joining, problems, session, widgets
+from .option_names import for_blender
+from .words import without_backticks
 
 Json = dict[str, Any]
 
@@ -65,7 +66,7 @@ def draw_fixes(context: Any, layout: Any, fixes: Sequence[Json], subject: str = 
         elif fix["command"]:
             _draw_command(context, layout, fix)
         else:
-            widgets.advice(context, layout, without_backticks(for_blender(f"{fix['text']}.")))
+            widgets.advice(context, layout, for_blender(answers.fix_text(fix)) + ".")
 
 
 def _other_job(fix: Json, subject: str) -> str:

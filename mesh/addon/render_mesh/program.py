@@ -9,8 +9,9 @@ import sys
 import time
 from contextlib import suppress
 
-from . import system
+from . import older_nodes, system
 from .library_folders import VARIABLE
+from .messages import Message, joined
 from .node import Node, NoNode, Refused
 from .runtime import HERE, CannotInstall, Runtimes
 
@@ -20,6 +21,8 @@ _CLI = ("-P", "-m", "mesh.cli")
 _SEND_SCENES = ("submit", "bake", "live")
 _PREFIX = "mesh: "
 """Every error message starts with this."""
+_TOKEN = os.urandom(16).hex()
+"""A line that starts with this has the parts of a message. It is random, so that no file name can forge such a line."""
 
 
 class Installation:
@@ -62,9 +65,14 @@ class Installation:
         """Return a command that a message proposes, in a form that works in this machine's terminal."""
         return command
 
-    def start(self, words, **options):
-        """Start a command. Call it from a thread. Raises OSError, CannotInstall."""
+    def start(self, words, with_parts=False, **options):
+        """Start a command. Call it from a thread. Raises OSError, CannotInstall.
+
+        `with_parts` asks it to print its errors and notes in parts, for `Output.messages`.
+        """
         environment = self.press_environment() if words[0] in _SEND_SCENES else self.environment()
+        if with_parts:
+            environment["MESH_ADDON_PARTS"] = _TOKEN
         return system.start_detached(self._command(words), env=environment, **options)
 
     def run(self, words, hear=None, note=lambda _line: None, wanted=lambda: True):
@@ -74,12 +82,14 @@ class Installation:
         """
         with Output() as events, Output() as lines:
             complaints = []
-            process = self.start(words, stdin=subprocess.DEVNULL, stdout=events.writer, stderr=lines.writer)
+            process = self.start(
+                words, with_parts=True, stdin=subprocess.DEVNULL, stdout=events.writer, stderr=lines.writer
+            )
             while True:
                 ended = process.poll() is not None
                 for line in events.fresh() if hear else ():
                     hear(json.loads(line))
-                for line in lines.fresh():
+                for line in lines.messages():
                     if complaints or line.startswith(_PREFIX):
                         complaints.append(line.removeprefix(_PREFIX))
                     else:
@@ -91,7 +101,7 @@ class Installation:
                 time.sleep(LOOK)
         if process.returncode and not complaints:
             complaints.append(f"`mesh {words[0]}` exited with code {process.returncode}.")
-        return " ".join(complaints)
+        return joined(complaints)
 
     def run_module(self, python, module):
         """Run a module of the program in `python`, and return its error message or an empty string. Raises OSError."""
@@ -190,6 +200,8 @@ class Output:
     def __init__(self):
         self.writer, self._reader = system.output_file()
         self._rest = b""
+        self._has_parts = False
+        """Whether the program has printed parts. After 0.5.0, it does so in its first line."""
 
     def __enter__(self):
         return self
@@ -203,7 +215,19 @@ class Output:
         *whole, self._rest = (self._rest + self._reader.readall()).split(b"\n")
         return [line.decode("utf-8", "replace").strip() for line in whole if line.strip()]
 
+    def messages(self):
+        """Like `fresh`, for the standard error of a command."""
+        messages = []
+        for line in self.fresh():
+            if line.startswith(_TOKEN):
+                self._has_parts = True
+                messages.append(Message(json.loads(line.removeprefix(_TOKEN))))
+            else:
+                messages.append(line if self._has_parts else older_nodes.message(line))
+        return [text for text in messages if text]
+
     def error(self):
         """Return the error message of a command that has failed, without the progress lines before it."""
-        text = " ".join(self.fresh())
-        return text[max(0, text.find(_PREFIX)) :].replace(_PREFIX, "")
+        lines = self.messages()
+        first = next((index for index, line in enumerate(lines) if line.startswith(_PREFIX)), 0)
+        return joined(line.removeprefix(_PREFIX) for line in lines[first:])

@@ -11,7 +11,7 @@ from functools import partial
 
 import bpy
 
-from . import caption, edits, libraries, window, writes
+from . import answers, caption, edits, libraries, window, writes
 from .animation import Animation, Batch, Remainder
 from .arrived import stamp_of
 from .errands import Asking, Finding, Having, Sending, Upgrading
@@ -20,11 +20,12 @@ from .frames import is_windows_path, output_pattern
 from .history import History, Take
 from .identity import scene_name
 from .inbox import Request
+from .option_names import for_blender
 from .outputs import Output, Writer
 from .program import BundledInstallation, Installation
 from .runtime import is_extension
 from .stills import Continuing, ProgressiveSending
-from .words import for_blender, shown_words, unforeseen
+from .words import shown_words, unforeseen
 
 INTERVAL = 0.25
 RECENT_JOBS = 20
@@ -198,7 +199,9 @@ class Session:
         for scene, request in self._earlier:
             job = self.farm.job(request)
             if job and job["failures"] and not (job["submitter_node"] or job.get("folded")):
-                return f"An animation of “{scene}” could not be sent last time: {for_blender(job['failures'][0])}"
+                return f"An animation of “{scene}” could not be sent last time: " + for_blender(
+                    answers.failures(job)[0]
+                )
         return ""
 
     @property

@@ -5,16 +5,9 @@ from itertools import zip_longest
 
 import bpy
 
-from .option_names import ON_PROCESSORS
+from .option_names import LIBRARIES, ON_PROCESSORS, options_in, proposes_libraries
 from .settings import checkbox
-from .words import (
-    LIBRARIES,
-    folded_lines,
-    lines_of,
-    options_in,
-    with_commands,
-    without_backticks,
-)
+from .words import folded_lines, lines_of, with_commands, without_backticks
 
 LETTER = 6.5
 """Pixels of an average letter, to break lines: labels do not do that themselves."""
@@ -44,10 +37,11 @@ def _lines(layout, text, icon, width, room_for=""):
 
 def _draw_checkboxes(context, layout, text):
     for option in options_in(text):
-        layout.prop(*checkbox(context.scene, option))
-    if ON_PROCESSORS in text:
-        layout.prop_enum(context.scene.render_mesh, "device", "cpu", text="Use Processors")
-    if LIBRARIES in text:
+        if option == ON_PROCESSORS:
+            layout.prop_enum(context.scene.render_mesh, "device", "cpu", text="Use Processors")
+        else:
+            layout.prop(*checkbox(context.scene, option))
+    if proposes_libraries(text):
         layout.operator(
             "preferences.addon_show", text=f"{LIBRARIES}…", icon="PREFERENCES"
         ).module = __package__
@@ -77,7 +71,7 @@ def message(context, layout, text, icon, folder=""):
 
 def advice(context, layout, text):
     """Draw a text and the checkboxes that it names."""
-    write(context, layout, text)
+    write(context, layout, without_backticks(text))
     _draw_checkboxes(context, layout, text)
 
 

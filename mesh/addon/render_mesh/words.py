@@ -6,10 +6,11 @@ import re
 import textwrap
 import time
 
-from . import older_nodes, problems, system
-from .option_names import CHECKBOXES, with_panel_names
+from . import problems, system
+from .messages import parts_of
 
-LIBRARIES = "Library Folders"
+_SAFE_COMMAND = re.compile(r"""mesh [\w ,.-]+|ffmpeg ([\w @%+=:,./-]|'[^']*'|"'")+""")
+"""A command may hold names that strangers chose, so this matches nothing that a shell would expand."""
 ENDED = ("done", "failed", "cancelled")
 UNDER_WAY = ("pending", "held")
 """The states of a delivery in which a node still has frames to write."""
@@ -27,23 +28,24 @@ _ICONS = {
 """By verdict."""
 
 
-def for_blender(text):
-    """Replace the options, commands and settings in an error, a note or advice by the panel's checkboxes and buttons."""
-    return with_panel_names(older_nodes.with_library_advice(text))
-
-
-def options_in(text):
-    """Those whose checkboxes such a sentence names."""
-    return [option for option, name in CHECKBOXES.items() if f"“{name}”" in text]
-
-
 def with_commands(text, folder=""):
-    """A sentence as it is shown, and the commands that it proposes. That for a movie is too long to be read in a panel, and is
-    for the `folder` of the frames. Sentences hold names that strangers chose: nothing is taken that a shell makes more of."""
-    words, _, command = text.partition(" with: ")
-    if not re.fullmatch(r"""ffmpeg ([\w @%+=:,./-]|'[^']*'|"'")+""", command):
-        return text, re.findall(r"`(mesh [\w ,.-]+)`", text)
-    return f"{words} with this command:", [system.in_folder(folder, command) if folder else command]
+    """Return a message as it is shown, and the commands that it offers to copy.
+
+    The command for a movie is too long to be read in a panel, and is for the `folder` of the frames.
+    """
+    words, commands = "", []
+    for part in parts_of(text):
+        is_for_movie = part.get("proposal") == "encode-frames"
+        command = part["facts"]["command"] if is_for_movie else part.get("command", "")
+        if not _SAFE_COMMAND.fullmatch(command):
+            words += part["text"]
+        elif is_for_movie:
+            words += "with this command:"
+            commands.append(system.in_folder(folder, command) if folder else command)
+        else:
+            words += part["text"]
+            commands.append(command)
+    return words, commands
 
 
 def without_backticks(text):

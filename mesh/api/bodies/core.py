@@ -416,17 +416,16 @@ class Refusal:
     needs_person: bool = field(default=False, kw_only=True)
     """True if waiting cannot help, although it does for other errors of this kind. It is left out otherwise."""
     parts: tuple[MessagePart, ...] = field(default=(), kw_only=True)
-    """`error` in pieces, for a view that words its advice differently. It is left out if no advice is marked."""
+    """`error` in pieces, for a view that has its own words for options and advice. Releases up to 0.5.0 do not send it."""
 
-    OMITTED_IF_EMPTY = ("needs_person", "parts")
+    OMITTED_IF_EMPTY = ("needs_person",)
 
     @staticmethod
     def of(error: MeshError, text: MarkedText | None = None) -> Refusal:
         """`text` replaces the error's own message."""
         text = text or error.marked_text
-        parts = text.parts if any(part.proposal for part in text.parts) else ()
         return Refusal(
-            str(text), error.kind, int(error.exit_code), needs_person=error.needs_person, parts=parts
+            str(text), error.kind, int(error.exit_code), needs_person=error.needs_person, parts=text.parts
         )
 
     @property

@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import StrEnum
 
 from mesh.api.terms import JobTerms
+from mesh.errors import MessagePart, as_marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.status import JobStatus
 
@@ -31,6 +32,12 @@ class PlanNote:
     """It is the `machines.text` that the job's status had, which a view of that status can leave out."""
 
     OMITTED_IF_EMPTY = ("repeats_machines",)
+    DERIVED_FIELDS = ("parts",)
+
+    @property
+    def parts(self) -> tuple[MessagePart, ...]:
+        """`text` in pieces."""
+        return as_marked(self.text).parts
 
 
 class StepKind(StrEnum):
@@ -113,6 +120,8 @@ class InboxOutcome:
     shot: ShotPlan | None = None
     """What was done, or why it was refused. It is null while the request waits, and if it was cancelled."""
     notes: tuple[str, ...] = ()
+    parts: tuple[tuple[MessagePart, ...], ...] = ()
+    """The pieces of each text in `notes` and `shot` that names an option, a command or a proposal."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -13,6 +13,7 @@ import click
 from mesh.cli.following.bake_progress import BakeReport, wait_for_bake
 from mesh.cli.options.spec import MACHINE_FIELDS, spec_options, typed_spec
 from mesh.cli.shared.common import connect, telling
+from mesh.cli.shared.marked_lines import print_line
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.named_paths import Use, check_drive
 from mesh.cli.shared.volume_paths import VolumePath
@@ -126,7 +127,7 @@ def bake(file: Path, detach: bool, as_json: bool, **given: Any) -> None:
     with telling(f"Scanning {file.name}."):
         prepared = prepare_bake(_request(file, given))
     for note in prepared.warnings:
-        click.echo(f"Note: {note}", err=True)
+        print_line("Note: " + note)
     if detach:
         with connect() as client:
             _submit(client, prepared, report)

@@ -17,6 +17,7 @@ from mesh.cli.farm.web import OWN_HOURS, open_in_browser
 from mesh.cli.options.engine import choose_engine, chosen_engine
 from mesh.cli.options.spec import MACHINE_FIELDS, KeyOption, spec_options, typed_spec
 from mesh.cli.shared.common import Sectioned, connect, json_option, telling
+from mesh.cli.shared.marked_lines import print_line
 from mesh.cli.shared.named_paths import Use, check_drive
 from mesh.cli.shared.numbers import Whole
 from mesh.cli.shared.volume_paths import VolumePath
@@ -136,7 +137,7 @@ def _prepare(scene: Path, given: dict[str, Any]) -> Prepared:
     with telling(f"Scanning {scene.name}."):
         prepared = prepare(replace(job, wish=replace(job.wish, frames=frames, live=True)))
     for warning in prepared.warnings:
-        click.echo(f"Note: {warning}", err=True)
+        print_line("Note: " + warning)
     return prepared
 
 
@@ -145,7 +146,7 @@ def _open(client: Client, prepared: Prepared, session: str) -> LiveStatus:
     with telling("Waiting for nodes to detect their renderers."):
         build, _ = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
     if note := prepared.engine.unexpected(prepared.plan.options, build):
-        click.echo(f"Note: {note}", err=True)
+        print_line("Note: " + note)
     with storing_progress() as progress:
         files = store_scene(client, prepared.files, lambda _size: None, progress)
     return client.open_live(prepared.request(files, build, submitter()), session)

@@ -7,12 +7,14 @@ import itertools
 import os
 import re
 import traceback
+from dataclasses import replace
 from types import TracebackType
 from typing import Any
 
 import click
 
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.cli.shared.marked_lines import print_line
+from mesh.errors import ExitCode, MarkedText, MeshError, Mistakes, as_marked
 from mesh.model.words import harmless
 
 _KEY, _WARNED = "mesh.mistakes", "mesh.warned"
@@ -40,7 +42,9 @@ def misuse(error: click.ClickException) -> Misuse:
         case _:
             said = error.format_message()
     end = "" if said.endswith((".", "?")) else "."
-    return Misuse(said=f"{said[0].upper()}{said[1:]}{end}", command=_context(error).command_path)
+    first, *rest = as_marked(said).parts
+    capitalized = MarkedText([replace(first, text=first.text[0].upper() + first.text[1:]), *rest])
+    return Misuse(said=capitalized + end, command=_context(error).command_path)
 
 
 def _possibilities(error: click.NoSuchOption) -> list[str]:
@@ -74,7 +78,7 @@ def sentences(error: MeshError) -> list[str]:
     helped: set[object] = set()
     for one in reversed(error.each):
         again = isinstance(one, Misuse) and one.details["command"] in helped
-        lines.append(str(one.details["said"]) if again else str(one))
+        lines.append(as_marked(one.details["said"]) if again else one.marked_text)
         if isinstance(one, Misuse):
             helped.add(one.details["command"])
     return lines[::-1]
@@ -85,7 +89,7 @@ def print_error(error: MeshError, cause: BaseException | None = None) -> None:
     if os.environ.get("MESH_DEBUG"):
         traceback.print_exception(cause or error)
     for sentence in sentences(error):
-        click.echo(f"mesh: {harmless(sentence)}", err=True)
+        print_line("mesh: " + as_marked(sentence).cleaned(harmless))
 
 
 class Slips(Mistakes):
@@ -93,7 +97,7 @@ class Slips(Mistakes):
 
     def add(self, error: MeshError) -> None:
         for one in error.each:
-            super().add(misuse(click.UsageError(str(one))) if one.kind == "BadSpec" else one)
+            super().add(misuse(click.UsageError(one.marked_text)) if one.kind == "BadSpec" else one)
 
     def __exit__(
         self, kind: type[BaseException] | None, error: BaseException | None, trace: TracebackType | None

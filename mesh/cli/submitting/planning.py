@@ -11,6 +11,7 @@ import click
 from mesh.api.bodies.plans import PlanNote, PlanStep, PlanSummary, ShotPlan, StepKind, UpdateAction
 from mesh.api.errors import NoNode
 from mesh.cli.shared.common import connect, print_json, print_table, telling
+from mesh.cli.shared.marked_lines import print_line
 from mesh.cli.shared.solo import is_farm_member
 from mesh.config.paths import Paths
 from mesh.control.client import Client
@@ -96,7 +97,7 @@ def _running_node(spec: JobSpec) -> Iterator[Client | None]:
 def print_notes(notes: Iterable[PlanNote], *, names_jobs: bool = False) -> None:
     """Installed add-ons read these lines."""
     for text in note_lines(notes, names_jobs=names_jobs):
-        click.echo(f"Note: {text}", err=True)
+        print_line("Note: " + text)
 
 
 def print_plan(jobs: Sequence[PlannedJob], notes: Sequence[PlanNote]) -> None:

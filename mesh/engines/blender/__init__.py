@@ -19,7 +19,7 @@ from mesh.engines.blender.settings import (
     origin_of,
 )
 from mesh.engines.contract import Build, Engine, Plan, Playback, Scene, SceneContents, Session, Wish
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.model.needs import CARD_KINDS, is_for_addons
 from mesh.model.traits import Traits
 from mesh.system import locations
@@ -203,23 +203,27 @@ class Blender(Engine[Options]):
         from mesh.engines.blender.versions import how_to_get
 
         if any(map(is_offered, needs)):
-            return (
-                "`mesh engines` lists what each node supports. To offer an add-on, install that version on a machine, "
-                "and list it in `addons` under [engines.blender] in its mesh.toml."
+            return marked(
+                "`mesh engines` lists what each node supports. To offer an add-on, install that version on a "
+                "machine, and list it in `addons` under [engines.blender] in its mesh.toml."
             )
         if FLOWS in needs:
-            return (
-                "`mesh engines` lists what each node supports. "
-                f"Smoke and liquids need a Blender from blender.org, {locations.BLENDER_PLACES}."
+            return marked(
+                "`mesh engines` lists what each node supports. Smoke and liquids need a Blender from blender.org, {blender_places}.",
+                blender_places=locations.BLENDER_PLACES,
             )
         if Device.OPTIX.value in needs and options.device is not Device.OPTIX:
-            return "The file uses OSL or the OptiX denoiser, which other graphics cards lack. To render on CPUs, use --device cpu."
+            return marked(
+                "The file uses OSL or the OptiX denoiser, which other graphics cards lack. To render on CPUs, use --device cpu."
+            )
         if any(device.value in needs for device in Device):
             is_one_kind = options.device is not None and options.device.value in CARD_KINDS
             return (
-                "If a machine has a suitable graphics card, run `mesh engines test` there to see why Blender cannot use it. "
-                + ("To allow every kind of card, use --device gpu. " if is_one_kind else "")
-                + "To render on CPUs, use --device cpu."
+                marked(
+                    "If a machine has a suitable graphics card, run `mesh engines test` there to see why Blender cannot use it. "
+                )
+                + (marked("To allow every kind of card, use --device gpu. ") if is_one_kind else "")
+                + marked("To render on CPUs, use --device cpu.")
             )
         plain = (
             " Alternatively, turn denoising off in the file and mute its Denoise nodes."
@@ -228,7 +232,11 @@ class Blender(Engine[Options]):
         )
         if any(map(is_for_addons, needs)):
             plain += " An add-on has compiled code, so use a download of it that also has wheels for those machines."
-        return f"`mesh engines` lists what each node supports. {how_to_get(options)}{plain}"
+        return marked(
+            "`mesh engines` lists what each node supports. {how_to_get}{plain}",
+            how_to_get=how_to_get(options),
+            plain=plain,
+        )
 
     def fallback(self, need: str) -> tuple[str, ...]:
         return ("--device", Device.CPU.value) if any(need == device.value for device in Device) else ()

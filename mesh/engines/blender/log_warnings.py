@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Iterable, Sequence
 from typing import NamedTuple
 
+from mesh.errors import marked
 from mesh.scenes.pack import listed
 
 MAX_WARNINGS = 8
@@ -87,9 +88,11 @@ def color_note(names: list[str]) -> str:
 
 def unresolved_note(paths: list[str]) -> str:
     """`paths` come from `inside/animation.py`."""
-    return (
-        f"keyframes or drivers have no effect, because Blender cannot find these properties: {listed(paths)}. "
-        "If they belong to an add-on, include it with --addon. If your Blender lacks them too, you can ignore this"
+    return marked(
+        "keyframes or drivers have no effect, because Blender cannot find these properties: {paths}. If "
+        "they belong to an add-on, include it with --addon. If your Blender lacks them too, you can "
+        "ignore this",
+        paths=listed(paths),
     )
 
 

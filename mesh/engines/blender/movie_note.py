@@ -7,6 +7,7 @@ import re
 from collections.abc import Sequence
 from typing import Any
 
+from mesh.errors import marked
 from mesh.scenes.pack import listed
 from mesh.system import commands
 
@@ -41,10 +42,12 @@ def movie_note(job: str, numbers: Sequence[int], facts: Any) -> str:
         if facts["sound"]
         else ""
     )
-    return (
-        f"the file's output is a movie, but the frames are rendered as images.{silent}{views} If they have "
-        "their default names, you can encode them in their folder with: "
-        f"{reading} {even} {name}"
+    return marked(
+        "the file's output is a movie, but the frames are rendered as images.{silent}{views} If they have "
+        "their default names, you can encode them in their folder {@encode-frames:with: {command}}",
+        silent=silent,
+        views=views,
+        command=f"{reading} {even} {name}",
     )
 
 

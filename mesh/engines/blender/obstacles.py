@@ -39,12 +39,16 @@ def obstacles(facts: Any, options: Options, file: str) -> Iterator[NotAsItIs]:
         reason = marked("{reason} " + _SCRIPT_ADVICE[flags[0]], reason=reason)
         yield NotAsItIs(file=file, reason=reason, remedies=[(flag,) for flag in flags])
     if facts.get("osl") and (device := _other_card(options)):
-        reason = f"It uses OSL, which Cycles ignores on {device} cards. Use --device cpu or --device optix."
+        reason = marked(
+            "It uses OSL, which Cycles ignores on {device} cards. Use --device cpu or --device optix.",
+            device=device,
+        )
         yield NotAsItIs(file=file, reason=reason, remedies=[("--device", "cpu"), ("--device", "optix")])
     if options.device is Device.ANY and (features := device_features(facts, options)):
-        reason = (
-            f"With --device any, its frames would differ between machines, because it uses {', and '.join(features)}. "
-            "Turn that off in the file, or use --device cpu or --device gpu."
+        reason = marked(
+            "With --device any, its frames would differ between machines, because it uses {features}. Turn "
+            "that off in the file, or use --device cpu or --device gpu.",
+            features=", and ".join(features),
         )
         yield NotAsItIs(file=file, reason=reason, remedies=[("--device", "cpu"), ("--device", "gpu")])
 
@@ -74,7 +78,10 @@ def _without_remedy(facts: Any, options: Options) -> Iterator[str]:
             renderer=foreign[other],
         )
     if options.samples and (renderer := facts["renderers"][own]) in options.addon_renderers:
-        yield f"--samples has no effect on the renderer {renderer}. Set its samples in Blender instead."
+        yield marked(
+            "--samples has no effect on the renderer {renderer}. Set its samples in Blender instead.",
+            renderer=renderer,
+        )
 
 
 def _script_options(facts: Any, options: Options) -> tuple[str, ...]:
@@ -95,7 +102,9 @@ def substitution_notes(facts: Any, options: Options) -> Iterator[str]:
     if options.no_scripts and (code := facts.get("needs_python")):
         yield f"scripts are off, so the frames may look different without {listed(code)}"
     if facts.get("optix_denoiser") and (device_of(facts, options) is Device.CPU or _other_card(options)):
-        yield "the OptiX denoiser needs --device optix, so the frames may look different with OpenImageDenoise"
+        yield marked(
+            "the OptiX denoiser needs --device optix, so the frames may look different with OpenImageDenoise"
+        )
 
 
 def needs(facts: Any, options: Options) -> Iterator[str]:

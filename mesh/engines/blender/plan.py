@@ -53,7 +53,7 @@ from mesh.engines.contract import Build, Plan, SceneContents, Wish
 from mesh.engines.ocio_copy import ColorConfig
 from mesh.engines.scene_movie import MovieExport
 from mesh.engines.support.job_names import default_job_name
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.model.frames import MAX_FRAMES, format_frames
 from mesh.model.traits import Picture
 from mesh.scenes.pack import listed
@@ -149,13 +149,18 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         notes += _output_notes(facts, manual_note)
     if wish.progressive and not wish.frames and first != last:
         notes.append(
-            f"the still shows frame {frames[0]}, the current one in the file. Choose another with --frames"
+            marked(
+                "the still shows frame {frames}, the current one in the file. Choose another with --frames",
+                frames=frames[0],
+            )
         )
     if older := older_than_file(options):
         notes.append(older)
     is_linear = all(file.endswith((".exr", ".hdr")) for file in facts["pictures"])
     if is_linear and not wish.live and (options.view or options.look or options.exposure is not None):
-        notes.append("these frames store linear light, so --view, --look and --exposure do not affect them")
+        notes.append(
+            marked("these frames store linear light, so --view, --look and --exposure do not affect them")
+        )
     is_small, whole = max(facts["size"]) <= _SMALL, list(_kept_whole_by(facts, options))
     if min(frames) < 0:
         whole.append("its negative frame number")
@@ -169,8 +174,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     options = replace(options, corrected=facts["corrected"] or is_newly_cut)
     if whole and len(frames) == 1 and not (is_small or options.sampling or options.no_split):
         can_sum = facts.get("can_sum") and frames[0] >= 0 and not options.simulates
-        advice = ". Several nodes can share it with --progressive" if can_sum else ""
-        notes.append(f"this frame is rendered by a single node because of {listed(whole)}{advice}")
+        advice = marked(". Several nodes can share it with --progressive") if can_sum else ""
+        notes.append("this frame is rendered by a single node because of " + listed(whole) + advice)
     if wish.to_bake:  # which needs neither a camera nor a renderer
         facts |= {"problems": [], "foreign": {}}
     problems = list(obstacles(facts, options, scene.name))
@@ -281,7 +286,7 @@ def _kept_whole_by(facts: Any, options: Options) -> Iterator[str]:
     if options.simulates:
         yield "a simulation that is not baked"
     if device_of(facts, options) is not Device.CPU and not piece_side(*facts["size"]):
-        yield "GPU rendering at this small size (use --device cpu to render on CPUs)"
+        yield marked("GPU rendering at this small size (use --device cpu to render on CPUs)")
 
 
 def _picture(facts: Any, *, whole: bool) -> Picture:
@@ -396,7 +401,9 @@ def _output_notes(facts: Any, manual_note: str) -> Iterator[str]:
     if manual_note:
         yield manual_note
     elif facts["unknown_format"]:
-        yield "Blender does not support the file's output format, so the frames are PNG. Choose another with --file-format"
+        yield marked(
+            "Blender does not support the file's output format, so the frames are PNG. Choose another with --file-format"
+        )
 
 
 def _implied_options(facts: Any) -> dict[str, str]:

@@ -7,6 +7,7 @@ from collections.abc import Sequence
 
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import NoBuild
+from mesh.errors import marked
 from mesh.model.builds import INSTALLABLE
 from mesh.system import locations
 
@@ -37,7 +38,7 @@ def how_to_install(build: str) -> str:
     """Return the advice for getting exactly this build, or the newest one if `build` is empty."""
     version = build or dotted(NEWEST_TO_INSTALL)
     if can_install(version):
-        return f"Install Blender with `mesh engines install blender {version}`."
+        return marked("Install Blender with `mesh engines install blender {version}`.", version=version)
     return (
         f"Install Blender {build} from the same source as on the other machines, {locations.BLENDER_PLACES}."
     )
@@ -69,9 +70,10 @@ def other_than_looked(options: Options, build: str) -> str:
     renders, looked = dotted(numbers(build)[:2]), dotted(options.looked_by)
     if renders == looked:
         return ""
-    return (
-        f"Blender {renders}, since the file was inspected with {looked} (use --blender {looked} to "
-        "render with that version)"
+    return marked(
+        "Blender {renders}, since the file was inspected with {looked} (use --blender {looked} to render with that version)",
+        renders=renders,
+        looked=looked,
     )
 
 
@@ -98,9 +100,11 @@ def too_old(options: Options) -> str:
     asked, saved = numbers(options.blender)[:2], options.saved_by[:2]
     if len(asked) < 2 or asked[:1] >= saved[:1]:
         return ""
-    return (
-        f"It was saved by Blender {dotted(saved)}, and {dotted(asked)} is too old to open it. "
-        f"Remove --blender, or save the file with {dotted(asked)}."
+    return marked(
+        "It was saved by Blender {saved}, and {asked} is too old to open it. Remove --blender, "
+        "or save the file with {asked}.",
+        saved=dotted(saved),
+        asked=dotted(asked),
     )
 
 
@@ -126,8 +130,10 @@ def _which(options: Options) -> str:
 def how_to_get(options: Options, where: str = "on each machine that should render") -> str:
     """A Blender that `choose` takes: the very one that is asked for, else one that opens the file; the newest where nothing is known."""
     if options.blender and not _is_plain(options.blender):
-        return "Set --blender to a version such as 4.5, or to a build that `mesh engines` lists."
+        return marked("Set --blender to a version such as 4.5, or to a build that `mesh engines` lists.")
     version = options.blender or dotted(max(options.saved_by[:2] or NEWEST_TO_INSTALL, OLDEST_TO_INSTALL))
     if can_install(version):
-        return f"Install it with `mesh engines install blender {version}` {where}."
+        return marked(
+            "Install it with `mesh engines install blender {version}` {where}.", version=version, where=where
+        )
     return f"Install Blender {version} from blender.org {where}, {locations.BLENDER_PLACES}."

@@ -10,6 +10,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from mesh.engines.builtin.settings import RenderSettings
+from mesh.errors import marked
 from mesh.scenes.inspection import CameraInfo, ClipInfo, SceneInfo
 
 _BLENDER = "Khronos glTF Blender I/O"
@@ -31,13 +32,19 @@ def advice(info: SceneInfo, frames: Sequence[int], settings: RenderSettings) -> 
         found += _blenders_frames(playing, frames, settings)
         if info.lux >= _LUX or info.candela >= _CANDELA:
             found.append(
-                "its lights are 683 times as strong as in Blender, so emissive materials and --environment "
-                "look that much too dark. Export it with the lighting mode Unitless"
+                marked(
+                    "its lights are 683 times as strong as in Blender, so emissive materials and --environment look "
+                    "that much too dark. Export it with the lighting mode Unitless"
+                )
             )
     if len(info.cameras) > 1 and not settings.camera:
         others = _listed([camera.name for camera in info.cameras[1:]])
         found.append(
-            f"its first camera, {info.cameras[0].name}, is used. Use --camera NAME to choose another: {others}"
+            marked(
+                "its first camera, {name}, is used. Use --camera NAME to choose another: {others}",
+                name=info.cameras[0].name,
+                others=others,
+            )
         )
     found += _framing(info.cameras, settings)
     return tuple(found)
@@ -46,8 +53,12 @@ def advice(info: SceneInfo, frames: Sequence[int], settings: RenderSettings) -> 
 def _emptiness(info: SceneInfo) -> list[str]:
     if info.least_memory:
         return []
-    others = f". Use --scene NAME to choose one of {_listed(info.scenes)}" if len(info.scenes) > 1 else ""
-    return [f"its scene contains no meshes, so the frames show only the environment{others}"]
+    others = (
+        marked(". Use --scene NAME to choose one of {scenes}", scenes=_listed(info.scenes))
+        if len(info.scenes) > 1
+        else ""
+    )
+    return ["its scene contains no meshes, so the frames show only the environment" + others]
 
 
 def _clips(clips: Sequence[ClipInfo], settings: RenderSettings) -> list[str]:
@@ -56,7 +67,14 @@ def _clips(clips: Sequence[ClipInfo], settings: RenderSettings) -> list[str]:
         return []
     names = [clip.name for clip in clips if clip.plays]
     verb = "plays" if len(names) == 1 else "play"
-    return [f"of its clips, {_listed(names)} {verb}, but not {_listed(left)}. Use --clip NAME to choose one"]
+    return [
+        marked(
+            "of its clips, {names} {verb}, but not {left}. Use --clip NAME to choose one",
+            names=_listed(names),
+            verb=verb,
+            left=_listed(left),
+        )
+    ]
 
 
 def _listed(names: Sequence[str]) -> str:
@@ -65,7 +83,7 @@ def _listed(names: Sequence[str]) -> str:
 
 
 def _blenders_frames(clips: Sequence[ClipInfo], frames: Sequence[int], settings: RenderSettings) -> list[str]:
-    found = []
+    found: list[str] = []
     firsts = [clip.first for clip in clips if clip.first is not None]
     lasts = [clip.duration for clip in clips if clip.duration is not None]
     if not firsts or not lasts or frames[-1] <= 1:
@@ -74,8 +92,12 @@ def _blenders_frames(clips: Sequence[ClipInfo], frames: Sequence[int], settings:
     fps = _rate(step, settings.fps)
     if abs(fps / settings.fps - 1.0) > 5e-4:
         found.append(
-            f"Blender exported it at {fps:g} frames a second, but this job uses {settings.fps:g}. "
-            f"Use --fps {fps:g} to match Blender's frames"
+            marked(
+                "Blender exported it at {fps:g} frames a second, but this job uses {job_fps:g}. Use --fps "
+                "{fps:g} to match Blender's frames",
+                fps=fps,
+                job_fps=settings.fps,
+            )
         )
     first, last = round(min(firsts) * fps), round(max(lasts) * fps)
     if first > 0:
@@ -112,7 +134,14 @@ def _framing(cameras: Sequence[CameraInfo], settings: RenderSettings) -> list[st
     width, height = _sides(camera.aspect, max(settings.width, settings.height))
     much = "more" if framed < settings.width else "less"
     seen = f"at {settings.width}x{settings.height} the image shows {much} at the sides than its camera frames"
-    return [f"{seen}. Use --resolution {width}x{height} to match the camera"]
+    return [
+        marked(
+            "{seen}. Use --resolution {width}x{height} to match the camera",
+            seen=seen,
+            width=width,
+            height=height,
+        )
+    ]
 
 
 def framed_size(cameras: Sequence[CameraInfo], name: str, usual: tuple[int, int]) -> tuple[int, int]:

@@ -14,7 +14,7 @@ from mesh.engines.builtin.errors import BadCombination, NotSummable
 from mesh.engines.builtin.settings import Options, RenderSettings
 from mesh.engines.contract import Needed, Plan, Wish
 from mesh.engines.support.job_names import default_job_name
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.model.samples import MAX_SUMS_MEMORY, sums_memory
 from mesh.model.traits import Picture
 from mesh.render.layers import MATTES, channels_of
@@ -73,16 +73,18 @@ def slips(wish: Wish[Options]) -> tuple[MeshError, ...]:
     options = wish.options
     found = unsummable(options) if wish.progressive else []
     if options.shutter > 0.0 and options.noise > 0.0:
-        reason = "--noise cannot be combined with --shutter, because motion blur needs the samples of every time step"
+        reason: str = marked(
+            "--noise cannot be combined with --shutter, because motion blur needs the samples of every time step"
+        )
         found.append(BadCombination(reason=reason))
     if options.focus > 0.0 and options.f_stop == 0.0:
         found.append(
             BadCombination(
-                reason="--focus needs --f-stop, because everything is sharp without depth of field"
+                reason=marked("--focus needs --f-stop, because everything is sharp without depth of field")
             )
         )
     if options.motion_steps != Options().motion_steps and options.shutter == 0.0:
-        reason = "--motion-steps needs --shutter, because there is no motion blur without it"
+        reason = marked("--motion-steps needs --shutter, because there is no motion blur without it")
         found.append(BadCombination(reason=reason))
     if options.environment not in ("", COMPUTED_SKY):
         image = wish.folder / options.environment
@@ -102,10 +104,13 @@ def unsummable(options: Options) -> list[MeshError]:
     found: list[MeshError] = []
     if options.noise > 0.0:
         reason = "adaptive sampling needs all samples of a pixel on one machine"
-        remedy = "Use --noise-limit to stop the whole picture at a noise level"
+        remedy: str = marked("Use --noise-limit to stop the whole picture at a noise level")
         found.append(NotSummable(what="--noise", reason=reason, remedy=remedy))
     if mattes := [layer for layer in options.layers if layer in MATTES]:
-        reason, remedy = "Cryptomatte ranks cannot be summed", "Remove it from --aov, or omit --progressive"
+        reason, remedy = (
+            "Cryptomatte ranks cannot be summed",
+            marked("Remove it from --aov, or omit --progressive"),
+        )
         found.append(NotSummable(what=f"--aov {','.join(mattes)}", reason=reason, remedy=remedy))
     return found
 
@@ -115,7 +120,11 @@ def _too_large_to_sum(picture: Picture) -> list[MeshError]:
         return []
     what = f"{picture.width}x{picture.height} pixels of {len(picture.planes)} channels"
     reason = f"their sums would exceed {MAX_SUMS_MEMORY >> 30} GiB"
-    return [NotSummable(what=what, reason=reason, remedy="Use fewer pixels or layers, or omit --progressive")]
+    return [
+        NotSummable(
+            what=what, reason=reason, remedy=marked("Use fewer pixels or layers, or omit --progressive")
+        )
+    ]
 
 
 def _problems(options: Options, info: SceneInfo) -> list[MeshError]:

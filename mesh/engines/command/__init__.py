@@ -26,6 +26,7 @@ from mesh.engines.command.options import (
 )
 from mesh.engines.command.templates import template_of
 from mesh.engines.contract import Build, Engine, NoBuild, Plan, Scene, Session, Wish
+from mesh.errors import marked
 from mesh.model.traits import Traits
 
 
@@ -119,14 +120,21 @@ class Command(Engine[Options]):
         named = [build for build in builds if build.partition(" ")[0] == options.template]
         if fitting := [build for build in named if options.shipped or not is_shipped(build)]:
             return max(fitting, key=is_shipped)
-        hint = (
-            f"Run `mesh engines add {options.template}` on a node that has the program."
+        hint: str = (
+            marked(
+                "Run `mesh engines add {template}` on a node that has the program.", template=options.template
+            )
             if options.shipped
-            else "A node needs the program and the same table in its mesh.toml. "
-            "If it has both, run `mesh engines` there to check the template, and restart the node."
+            else marked(
+                "A node needs the program and the same table in its mesh.toml. If it has both, run `mesh "
+                "engines` there to check the template, and restart the node."
+            )
         )
         if named:
-            hint = f"The nodes have only the included template of that name, which does not replace your own. {hint}"
+            hint = (
+                "The nodes have only the included template of that name, which does not replace your own. "
+                + hint
+            )
         raise TemplateNotOffered(engine=self.name, which=f" {options.template}", hint=hint)
 
     def unexpected(self, options: Options, build: str) -> str:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 from collections.abc import Callable, Collection, Iterable, Iterator
 
+from mesh.errors import marked
 from mesh.model.litter import is_litter
 
 
@@ -33,4 +34,7 @@ def walk_files(folder: str, left_out: Callable[[str], None], *, hidden: bool = F
 def left_out_notes(folders: Iterable[str], uploaded: Collection[str]) -> Iterator[str]:
     for folder in dict.fromkeys(folders):
         if not any(file.startswith(folder + os.sep) for file in uploaded):
-            yield f"{folder} is not uploaded, because it is a link or cannot be read. To upload a link, name it with --with"
+            yield marked(
+                "{folder} is not uploaded, because it is a link or cannot be read. To upload a link, name it with --with",
+                folder=folder,
+            )

@@ -13,7 +13,7 @@ from pathlib import Path
 
 from mesh.config.node_files import node_file_test
 from mesh.config.paths import Paths
-from mesh.errors import MeshError, Mistakes
+from mesh.errors import MeshError, Mistakes, marked
 from mesh.jobs.files.libraries import check_libraries, library_problem
 from mesh.scenes.pack import SceneFile, counted, listed
 from mesh.scenes.project import holds_anything, project_of
@@ -168,7 +168,10 @@ def _for_always(files: Collection[Path], scene: Path, *, from_addon: bool) -> st
         return "."
     names = ", ".join(f'"{folder}"' for folder in folders)
     if from_addon and not any(library_problem(str(folder)) for folder in folders):
-        return f". To allow them for every scene, add {names} under “Library Folders” in this add-on's preferences."
+        return marked(
+            ". To allow them for every scene, add {names} under {@library-folders:“Library Folders”} in this add-on's preferences.",
+            names=names,
+        )
     file = Paths.locate().config_file
     return f". To allow them for every scene, add this line at the top of {file}: libraries = [{names}]"
 

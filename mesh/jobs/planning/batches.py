@@ -20,7 +20,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.engines.contract import Engine, SceneContents
 from mesh.engines.file_map import fold
 from mesh.engines.support.job_names import MAX_NAME
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.planning.clashes import SameFileNames
 from mesh.jobs.planning.targets import PLACEHOLDER, SceneTarget, scene_targets
 from mesh.jobs.results.outputs import file_name, names_folder
@@ -98,10 +98,15 @@ class _Batch:
         ):
             if has_both:
                 raise BadSpec(
-                    reason=f"--{name} and --{name}s cannot be used together. List every {name} in --{name}s."
+                    reason=marked(
+                        "--{name} and --{name}s cannot be used together. List every {name} in --{name}s.",
+                        name=name,
+                    )
                 )
         if getattr(engine_options(self._engine, spec), "file_output_folder", ""):
-            raise BadSpec(reason="A batch chooses --file-output-folder itself. Leave that option out.")
+            raise BadSpec(
+                reason=marked("A batch chooses --file-output-folder itself. Leave that option out.")
+            )
         if spec.destination:
             raise BadSpec(reason="A batch cannot have a `destination`. Use `output`.")
         for file in files:
@@ -200,9 +205,11 @@ class _Batch:
             self._note(PlanNote(NoteKind.SCENE, text))
         disabled = [name for name in scene.layers if name not in scene.own_layers]
         if self._spec.each_view_layer and disabled and not self._layers:
-            text = (
-                f"{where} has Use for Rendering turned off in {_quoted(disabled)}. Such view layers are left out. "
-                "To render one, name it with --view-layer"
+            text = marked(
+                "{where} has Use for Rendering turned off in {quoted}. Such view layers are left out. To render "
+                "one, name it with --view-layer",
+                where=where,
+                quoted=_quoted(disabled),
             )
             self._note(PlanNote(NoteKind.SCENE, text))
 
@@ -354,6 +361,6 @@ def _check_apart(members: Sequence[tuple[JobSpec, SceneTarget]]) -> None:
             and not names_folder(spec.output)
             and (other := writers.setdefault(fold(spec.output), target)) is not target
         ):
-            remedy = "Give -o a folder, in which frames are named after their job"
+            remedy: str = marked("Give -o a folder, in which frames are named after their job")
             remedy += ", or add {camera}, {scene} or {layer} to it." if other.file == target.file else "."
             raise SameFileNames(first=other.name, second=target.name, pattern=spec.output, remedy=remedy)

@@ -8,7 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from mesh.api.bodies.plans import NoteKind, PlanNote
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.inputs.checkouts import svn
 from mesh.jobs.inputs.checkouts.repository import Repository, check_revision, parse_repository
 from mesh.jobs.inputs.checkouts.tool import CheckoutFailed, UserCopy
@@ -34,9 +34,11 @@ class NotInRevision(MeshError):
 def check_out(spec: JobSpec, copies: WorkingCopies, caller: Caller) -> tuple[list[Path], Path, Checkout]:
     """Return the scenes in a kept working copy, and the folder there at which the spec's relative inputs start."""
     if spec.git is not None and spec.svn is not None:
-        raise BadSpec(reason="--git and --svn cannot be used together.")
+        raise BadSpec(reason=marked("--git and --svn cannot be used together."))
     if spec.wait_for_files or spec.scene_output:
-        raise BadSpec(reason="--wait-for-files and --scene-output cannot be used with --git, --svn or --rev.")
+        raise BadSpec(
+            reason=marked("--wait-for-files and --scene-output cannot be used with --git, --svn or --rev.")
+        )
     folder = Path(spec.folder).absolute()
     repository, revision, own = _choose(spec, folder, may_guess=caller.may_guess)
     with caller.working(f"Checking out {repository.url}."):
@@ -66,7 +68,7 @@ def _differences(
         text = f"revision {checkout.source.revision} is rendered, but {own.root} has other versions of these files"
         yield text, svn.other_versions(own, checkout.root)
     elif spec.rev not in (None, "HEAD"):
-        text = "--rev does not apply to externals, so the newest versions of these files are rendered"
+        text = marked("--rev does not apply to externals, so the newest versions of these files are rendered")
         yield text, svn.floating_files(checkout.root)
 
 

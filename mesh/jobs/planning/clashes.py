@@ -11,7 +11,7 @@ from pathlib import Path
 from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.engines.file_map import STORED_FOLDER, fold
-from mesh.errors import ExitCode, MeshError, Mistakes
+from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.kinds.movie.wish import BadMovie
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.destination import ReplacesInput, delivered_pattern
@@ -95,7 +95,10 @@ def _check_names_differ(jobs: Sequence[PlannedJob]) -> None:
                 is_apart = "#" in pattern.stem and set(job.scene.frames).isdisjoint(other.scene.frames)
                 if other is not job and not is_apart:
                     remedy = (
-                        "Give -o a folder, in which frames are named after their job, or submit the scenes one by one with different folders."
+                        marked(
+                            "Give -o a folder, in which frames are named after their job, or submit the scenes one by one "
+                            "with different folders."
+                        )
                         if pattern is job.pattern
                         else "The scenes themselves choose that name, for example in a File Output node. Rename it in one of them, "
                         "or submit them one by one with different folders."

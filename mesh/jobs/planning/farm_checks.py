@@ -94,7 +94,9 @@ class FarmChecks:
         replaced = inputs_being_replaced(
             scene, self._resources.owners, lambda: self._resources.farm_jobs(client)
         )
-        return [PlanNote(NoteKind.SCENE, str(error).rstrip("."), scene.name) for error in replaced]
+        return [
+            PlanNote(NoteKind.SCENE, error.marked_text.without_full_stop(), scene.name) for error in replaced
+        ]
 
     def _check_alone(self, scene: InspectedScene) -> None:
         """A refused scene starts no temporary node that could be asked. Without a farm, this machine's builds answer. Raises NoBuild."""

@@ -15,7 +15,7 @@ from mesh.engines.contract import Engine, Plan, SceneContents
 from mesh.engines.earlier_faults import FaultCondition, HasEarlierFaults
 from mesh.engines.protocol import Existing
 from mesh.engines.support.job_names import scene_job_name
-from mesh.errors import MeshError, Mistakes
+from mesh.errors import MeshError, Mistakes, marked
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.expecting import announce
 from mesh.jobs.planning.needed_drives import NeededDrives
@@ -68,7 +68,10 @@ class SceneInspector:
             readable = common.readable and checkout.root
             common = replace(common, spec=replace(spec, folder=str(folder)), readable=readable)
         if not spec.is_batch and (found := PLACEHOLDER.search(spec.output or "")):
-            text = f"{found[0]} stays in the output's name, because only --cameras, --scenes and --each-view-layer replace it"
+            text = marked(
+                "{found} stays in the output's name, because only --cameras, --scenes and --each-view-layer replace it",
+                found=found[0],
+            )
             self._caller.note(PlanNote(NoteKind.OUTPUT, text))
         with renderer.inspecting():
             if spec.is_batch:
@@ -211,7 +214,7 @@ def _read_options(
         existing = existing_of(spec)
     with mistakes:
         if spec.scene_output and (spec.output is not None or spec.wait_for_files):
-            raise BadSpec(reason="--scene-output cannot be used with -o or --wait-for-files.")
+            raise BadSpec(reason=marked("--scene-output cannot be used with -o or --wait-for-files."))
     with mistakes:
         check_snapshot(spec, renderer)
     return InspectedScene(spec, SceneTarget(Path()), renderer, frames, terms, look, existing, readable)

@@ -14,6 +14,7 @@ from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.engines.payloads.complete import is_complete
+from mesh.errors import marked
 from mesh.jobs.planning.plan import PlannedJob
 from mesh.jobs.planning.shot_recipes import shot_recipe
 from mesh.jobs.results.freshness import frame_files, why_other_version, why_outdated
@@ -66,7 +67,12 @@ def kept_frame_notes(
                     why_outdated(status) or "they were written before a rerender",
                 )
         if reason and (kept := stale & skipped):
-            text = f"--skip-existing keeps outdated files of {name} ({frames_in_words(kept)}): {reason}. Use --update instead to replace them"
+            text: str = marked(
+                "--skip-existing keeps outdated files of {name} ({frames}): {reason}. Use --update instead to replace them",
+                name=name,
+                frames=frames_in_words(kept),
+                reason=reason,
+            )
             yield PlanNote(NoteKind.OUTPUT, text, job.name)
         if reason and (kept := stale & tail):
             text = f"{job.pattern.folder} also has {frames_in_words(kept)} of an earlier version, which this job does not replace"
@@ -129,9 +135,12 @@ def clock_notes(job: PlannedJob, records: Records) -> Iterator[PlanNote]:
     for recipe in filter(None, map(records.recipe, sorted({receipt.job for receipt in receipts}))):
         first, _, last = (then := str(recipe.options.get("animation", now))).partition("-")
         if then != now and int(first) <= min(scene.frames) and max(scene.frames) <= int(last):
-            text = (
-                f"the animation now spans the frames {now}, but it spanned {then} for the files in {job.pattern.folder}. "
-                f"To keep that, add --animation {then}"
+            text = marked(
+                "the animation now spans the frames {now}, but it spanned {then} for the files in {folder}. To "
+                "keep that, add --animation {then}",
+                now=now,
+                then=then,
+                folder=job.pattern.folder,
             )
             yield PlanNote(NoteKind.OUTPUT, text, scene.name)
             return

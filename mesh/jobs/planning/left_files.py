@@ -8,6 +8,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Sequence
 from functools import cache
 
+from mesh.errors import marked
 from mesh.jobs.planning.file_states import FileState, Protection, State
 from mesh.jobs.planning.plan import LeftNote, PlannedJob
 from mesh.jobs.planning.shot_requests import states_whole_shot
@@ -84,9 +85,18 @@ def _likely_writers(shot: str, mesh: MeshStatus | None) -> tuple[str, ...]:
 def _foreign_notes(work: ShotWork, mesh: MeshStatus | None) -> Iterator[str]:
     advice = "Only that machine knows whether the shot is up to date, so run the update there"
     if work.has_own_frames and any(file.foreign for file in work.states):
-        advice = "This machine has written other frames. Only one machine can update a shot, so choose one and submit it there with --overwrite"
+        advice = marked(
+            "This machine has written other frames. Only one machine can update a shot, so choose one and "
+            "submit it there with --overwrite"
+        )
     for machine, files in _by_machine((*work.kept(), *work.leftovers), mesh).items():
-        yield f"--update does not replace {file_names(files)}, because {machine} has written {_them(files)}. {advice}"
+        yield marked(
+            "--update does not replace {files}, because {machine} has written {them}. {advice}",
+            files=file_names(files),
+            machine=machine,
+            them=_them(files),
+            advice=advice,
+        )
 
 
 def _kept_note(
@@ -95,28 +105,43 @@ def _kept_note(
     """`files` have the same protection. Those of unknown origin may be a colleague's, so it does not propose deleting them."""
     first, them = files[0], _them(files)
     if first.protection is None:
-        return LeftNote(f"--update keeps {file_names(files)}, because somebody has changed {them}")
-    start = f"--update does not replace {file_names(files)}, because"
+        return LeftNote(
+            marked(
+                "--update keeps {files}, because somebody has changed {them}",
+                files=file_names(files),
+                them=them,
+            )
+        )
+    start: str = marked("--update does not replace {files}, because", files=file_names(files))
     if first.protection is Protection.CLAIMED:
         return LeftNote(
-            f"{start} the job {first.other_job} is going to write {them}. Choose another output for one of the two shots"
+            start
+            + f" the job {first.other_job} is going to write {them}. Choose another output for one of the two shots"
         )
     remedy = f"Move or delete {them} and update again"
     if first.protection is Protection.OTHER_SHOT:
         writer = f"the job {first.other_job}" if first.other_job else "another shot or command"
-        start = f"{start} {writer} has written {them}"
+        start += f" {writer} has written {them}"
         if name := _former_name(job, first, records):
-            option = f"--name {commands.quote(name)} (in a job file, name = {json.dumps(name, ensure_ascii=False)})"
-            return LeftNote(
-                f"{start}. If this is the same shot under a new name, update it alone with {option}. Otherwise choose another output"
+            option = marked(
+                "--name {name} (in a job file, name = {in_toml})",
+                name=commands.quote(name),
+                in_toml=json.dumps(name, ensure_ascii=False),
             )
-        return LeftNote(f"{start}. {remedy}", yields_to_overwrite=True)
+            return LeftNote(
+                marked(
+                    "{start}. If this is the same shot under a new name, update it alone with {option}. Otherwise choose another output",
+                    start=start,
+                    option=option,
+                )
+            )
+        return LeftNote(start + f". {remedy}", yields_to_overwrite=True)
     # The records cannot tell a restore from somebody else's work, so all these cases have the same words.
-    start = f"{start} this machine has no record of rendering {them}. Somebody has changed or written {them}, or the data folder was restored from a backup"
+    start += f" this machine has no record of rendering {them}. Somebody has changed or written {them}, or the data folder was restored from a backup"
     if first.protection is Protection.UNKNOWN:
         writer = listed(_likely_writers(job.name, mesh)) or "another machine"
         remedy = f"If {writer} has written {them}, run the update there. Otherwise move {them} away and update again"
-    return LeftNote(f"{start}. {remedy}", yields_to_overwrite=True)
+    return LeftNote(start + f". {remedy}", yields_to_overwrite=True)
 
 
 def _former_name(job: PlannedJob, file: FileState, records: Records) -> str:
@@ -131,13 +156,22 @@ def _former_name(job: PlannedJob, file: FileState, records: Records) -> str:
 def _leftover_notes(work: ShotWork) -> Iterator[str]:
     if files := [file for file in work.leftovers if file.state is State.PROTECTED and not file.foreign]:
         them = _them(files)
-        yield f"--update is not allowed to replace {file_names(files)}. If the new version writes {them} too, the shot stays stale until you delete {them} and update again"
+        yield marked(
+            "--update is not allowed to replace {files}. If the new version writes {them} too, the shot "
+            "stays stale until you delete {them} and update again",
+            files=file_names(files),
+            them=them,
+        )
     staying = [
         file for file in work.leftovers if file.state is not State.PROTECTED and file.frame not in work.needed
     ]
     if files := [file for file in staying if file.reason]:
         note = unwritten_note(files, f"from an earlier version of {work.job.name}")
-        yield f"{note}. If you do, update the shot without --frames" if work.job.spec.frames else note
+        yield (
+            marked("{note}. If you do, update the shot without --frames", note=note)
+            if work.job.spec.frames
+            else note
+        )
     if files := [file for file in staying if not file.reason]:
         yield unwritten_note(files, "from an earlier request")
 
@@ -155,12 +189,24 @@ def _old_movie_notes(work: ShotWork, records: Records) -> Iterator[str]:
         # A request for some frames does not outdate the movie of all frames.
         is_outdated = states_whole_shot(job.scene) or work.shot.why_stale(recipe.shot)
         if is_outdated and os.path.isfile(path := os.path.join(folder, name)):
-            yield f"--update keeps {path}, an earlier movie of {job.name}. This request does not write it, so remove it if you no longer need it"
+            yield marked(
+                "--update keeps {path}, an earlier movie of {name}. This request does not write it, so remove it "
+                "if you no longer need it",
+                path=path,
+                name=job.name,
+            )
 
 
 def unwritten_note(files: Sequence[FileState], origin: str) -> str:
     frames = "" if files[_NAMED_FILES:] else f" ({frames_in_words({file.frame for file in files})})"
-    return f"--update keeps {file_names(files)}{frames} {origin}. This request does not write {_them(files)}, so remove {_them(files)} if you no longer need {_them(files)}"
+    return marked(
+        "--update keeps {files}{frames} {origin}. This request does not write {them}, so remove {them} "
+        "if you no longer need {them}",
+        files=file_names(files),
+        frames=frames,
+        origin=origin,
+        them=_them(files),
+    )
 
 
 def file_names(files: Sequence[FileState]) -> str:

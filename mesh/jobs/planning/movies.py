@@ -80,7 +80,9 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
             reason=marked("{@options-need-movie:--preset, --fps, --sound and --burn-in need --movie FILE.}")
         )
     elif not spec.has_package and (spec.stems or spec.channel_order or spec.sound_start is not None):
-        raise BadSpec(reason="--stem, --channel-order and --sound-start need --movie, --dcp or --imf.")
+        raise BadSpec(
+            reason=marked("--stem, --channel-order and --sound-start need --movie, --dcp or --imf.")
+        )
     elif not spec.has_package and subtitles_of(spec):
         raise BadSpec(reason=marked("Subtitles and captions need {@movie:--movie, --dcp or --imf}."))
     elif prepared is not None and not spec.unlisted:
@@ -89,11 +91,13 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
         except (NodeGone, NoNode):
             raise
         except MeshError as error:
-            job = _noted(job, f"{error} Only the frames are rendered.")
+            job = _noted(job, error.marked_text + " Only the frames are rendered.")
     export = prepared.plan.movie if prepared else None
     if not job.movies:
         if spec.movie is None and not spec.has_package and overrides_of(spec) != NO_OVERRIDES:
-            raise BadSpec(reason="The options that start with --source- need --movie, --dcp or --imf.")
+            raise BadSpec(
+                reason=marked("The options that start with --source- need --movie, --dcp or --imf.")
+            )
         return _with_frame_names(job, export) if export else job
     notes = tuple(note for note in job.notes if export is None or note.text != export.manual_note)
     movies = tuple(replace(movie, within=str(caller.writable or "")) for movie in job.movies)
@@ -155,10 +159,16 @@ def _check_encoder(job: PlannedJob, file: str, caller: Caller) -> None:
 def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
     scene, prepared = job.scene, job.scene.prepared
     if scene.wish and scene.engine.movie_name(scene.wish.wish):
-        reason = f"{scene.target.file.name} is already rendered as a movie. Leave out --movie, and name the file with -o"
+        reason: str = marked(
+            "{name} is already rendered as a movie. Leave out --movie, and name the file with -o",
+            name=scene.target.file.name,
+        )
         raise BadMovie(file=output, reason=reason)
     if job.frames != scene.frames:
-        reason = "--skip-existing leaves out some of its frames. Use --update instead, or render without --movie and run `mesh encode` on the folder"
+        reason = marked(
+            "--skip-existing leaves out some of its frames. Use --update instead, or render without --movie "
+            "and run `mesh encode` on the folder"
+        )
         raise BadMovie(file=output, reason=reason)
     wish = replace(movie_wish(job.spec, Path(output), scene.look), deliver=not job.spec.keep_movie)
     if prepared is None:
@@ -184,11 +194,16 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
             wish = checked_movie(source, wish, caller.check_sound, caller.read_subtitles)
         _check_encoder(job, output, caller)
     except NoEncoder as error:
-        return _noted(job, f"{error} The frames are rendered all the same, and `mesh encode` can use them.")
+        return _noted(
+            job,
+            marked(
+                "{error} The frames are rendered all the same, and `mesh encode` can use them.", error=error
+            ),
+        )
     job = _noted(replace(job, movies=(wish,)), *_track_notes(wish))
     if prepared and prepared.plan.movie and prepared.plan.movie.movie and wish.sound is None:
-        remedy = "Add --sound, or leave out --movie to get the scene's sound"
-        job = _noted(job, f"{output} replaces the scene's own movie, and has no sound. {remedy}")
+        remedy = marked("Add --sound, or leave out --movie to get the scene's sound")
+        job = _noted(job, f"{output} replaces the scene's own movie, and has no sound. " + remedy)
     if len(files := source.picture.files) > 1:
         job = _noted(job, f"each frame has the files {listed(files)}, and {output} shows only the first")
     return job if prepared else _noted(job, f"the movie {output} is submitted when the job starts")
@@ -205,7 +220,7 @@ def _scene_movie(
     if job.frames != (job.scene.chosen_frames or prepared.frames):
         raise BadMovie(
             file=f"of {job.name}",
-            reason="--skip-existing leaves out some of its frames. Use --update instead",
+            reason=marked("--skip-existing leaves out some of its frames. Use --update instead"),
         )
     movie = plan.movie.movie(scratch_folder())
     if movie is None:

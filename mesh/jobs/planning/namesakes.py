@@ -12,7 +12,7 @@ from itertools import chain, permutations
 from pathlib import Path
 from typing import NamedTuple
 
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.jobs.planning.file_states import FileState, State
 from mesh.jobs.planning.known_jobs import KnownJobs
 from mesh.jobs.planning.plan import PlannedJob
@@ -134,7 +134,7 @@ class Namesakes:
             elif name_key(file.path) in planned:
                 requested = _requested(job, today, file.path, self._records)
                 writer = self._writers(requested, _receipts([file]))
-                _check(job, requested, writer, [file.frame], f"{_output_option(job)}, in another folder")
+                _check(job, requested, writer, [file.frame], _output_option(job) + ", in another folder")
                 kept.append(file)
         return kept
 
@@ -307,12 +307,16 @@ def _refusal(job: PlannedJob, other: ShotIdentity, option: str) -> AnotherShot:
         scene=job.scene.scene_paths[0],
         option=option,
         name=name,
-        remedy=f"update this scene {'alone' if job.spec.files[1:] else 'once'} with --name {commands.quote(name)}",
+        remedy=marked(
+            "update this scene {which} with --name {name}",
+            which="alone" if job.spec.files[1:] else "once",
+            name=commands.quote(name),
+        ),
     )
 
 
 def _output_option(job: PlannedJob) -> str:
-    return "-o in place of --scene-output" if job.spec.scene_output else "-o"
+    return marked("-o in place of --scene-output") if job.spec.scene_output else marked("-o")
 
 
 def _frames_of(pattern: OutputPattern, files: Iterable[FileState]) -> Iterator[FileState]:

@@ -92,7 +92,7 @@ class NeededDrives:
 def reason_to_wait(error: MeshError) -> str:
     """The message for a request that is tried again. The error's own advice is to choose another place, which that request cannot do."""
     if not is_read_only(error):
-        return str(error)
+        return error.marked_text
     details = (error.cause or error).details
     place = details.get("folder") or details.get("path") or "its output"
     return f"The drive of {place} is read-only. Repair it, or mount it for writing."

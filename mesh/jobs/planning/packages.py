@@ -7,6 +7,7 @@ from pathlib import Path
 
 from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.api.bodies.plans import NoteKind, PlanNote
+from mesh.errors import marked
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.movies import planned_source
@@ -24,7 +25,7 @@ def with_package(job: PlannedJob, caller: Caller) -> PlannedJob:
     spec = job.spec
     if not spec.has_package:
         if spec.package:
-            raise BadSpec(reason="--package needs --dcp DIR or --imf DIR.")
+            raise BadSpec(reason=marked("--package needs --dcp DIR or --imf DIR."))
         return job
     from mesh.jobs.spec.package_values import options_of, request_of
 
@@ -51,7 +52,9 @@ def checked_package(job: PlannedJob) -> PlannedJob:
         check_within(request.output, job.package.request.within)
     if job.frames != job.scene.frames:
         raise BadPackageRequest(
-            reason="--skip-existing leaves out some of its frames. Use --update instead, or run `mesh package` on the folder"
+            reason=marked(
+                "--skip-existing leaves out some of its frames. Use --update instead, or run `mesh package` on the folder"
+            )
         )
     others = (job.pattern.folder, *(movie.output for movie in job.movies))
     if any(Path(real_path(other)).is_relative_to(real_path(request.output)) for other in others):

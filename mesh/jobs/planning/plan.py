@@ -16,6 +16,7 @@ from mesh.config.paths import Paths
 from mesh.engines.contract import Engine, Plan
 from mesh.engines.movie_options import ENGINE as MOVIE_ENGINE
 from mesh.engines.protocol import Existing
+from mesh.errors import marked
 from mesh.jobs.controls import Controls, controls_in_words
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.caller import StoredRequest
@@ -169,7 +170,9 @@ class LeftNote(NamedTuple):
 
     def words(self, *, may_overwrite: bool) -> str:
         if self.yields_to_overwrite and may_overwrite:
-            return f"{self.text}, or use --overwrite in place of --update to render everything again"
+            return marked(
+                "{text}, or use --overwrite in place of --update to render everything again", text=self.text
+            )
         return self.text
 
 
@@ -371,7 +374,7 @@ def note_lines(notes: Iterable[PlanNote], *, names_jobs: bool) -> Iterator[str]:
         jobs.setdefault(note.text, {})[note.job] = None
     for text, (first, *others) in jobs.items():
         names = f"{first} and {len(others)} more jobs" if len(others) > 2 else listed([first, *others])
-        yield f"{names}: {text}" if names_jobs and first else text
+        yield f"{names}: " + text if names_jobs and first else text
 
 
 def steps_of(jobs: Sequence[PlannedJob]) -> tuple[PlanStep, ...]:

@@ -15,7 +15,7 @@ from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.blocks.errors import FileChanged
 from mesh.engines.file_map import is_temporary
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.jobs.planning.caller import StoredRequest
 from mesh.jobs.planning.known_jobs import KnownJobs
 from mesh.jobs.planning.namesakes import AnotherShot
@@ -81,7 +81,7 @@ def in_terms_of_the_panel(error: MeshError, name: str) -> MeshError:
         return ChangedSinceRequest(files=error.details["file"], name=name)
     if isinstance(error, AnotherShot):
         # `_check_same_shot` does not trust the panel's Name, which survives Save As
-        advice = {"option": "the output path", "remedy": "use --overwrite in place of --update"}
+        advice = {"option": "the output path", "remedy": marked("use --overwrite in place of --update")}
         return AnotherShot(**error.details | advice)
     return error
 

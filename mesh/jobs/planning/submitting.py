@@ -147,7 +147,7 @@ class PlanSubmission:
                 self.too_large[job] = error
                 reason = "its scene is too large for the disk"
                 self.shots[job] = replace(
-                    self.shots[job], reason=reason, left=(str(error),), stays_stale=True
+                    self.shots[job], reason=reason, left=(error.marked_text,), stays_stale=True
                 )
             return waiting
 
@@ -286,7 +286,9 @@ class PlanSubmission:
             if not self._is_waiting_job or error.exit_code is ExitCode.NO_MESH:
                 raise
             last = self.jobs[-1]
-            note = PlanNote(NoteKind.MOVIE, f"its {part} is not made. {error}", last.planned.name)
+            note = PlanNote(
+                NoteKind.MOVIE, f"its {part} is not made. " + error.marked_text, last.planned.name
+            )
             self.jobs[-1] = replace(last, notes=(*last.notes, note))
 
     @property

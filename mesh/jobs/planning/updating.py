@@ -11,6 +11,7 @@ from functools import partial
 from mesh.api.bodies.plans import NoteKind, PlanNote
 from mesh.api.client import ApiClient
 from mesh.blocks.errors import FileChanged
+from mesh.errors import marked
 from mesh.jobs.controls import Controls, assumed_controls, changed_controls, controls_of, of_parts
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, Protection, State
@@ -38,7 +39,9 @@ from mesh.model.verdict import Verdict
 from mesh.model.words import listed
 from mesh.system.real_paths import real_path
 
-_FROM_FILES = "the movie is encoded from the files on disk, so it does not follow `mesh rerender`. Update again after a rerender"
+_FROM_FILES = marked(
+    "the movie is encoded from the files on disk, so it does not follow `mesh rerender`. Update again after a rerender"
+)
 
 
 class Updater:

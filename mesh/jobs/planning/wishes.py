@@ -12,7 +12,7 @@ from mesh.engines.contract import Engine, Wish
 from mesh.engines.options import unpack
 from mesh.engines.scene_access import SceneAccess
 from mesh.engines.support.job_names import scene_job_name
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.jobs.files.libraries import VARIABLE, check_library_names
 from mesh.jobs.planning.plan import InspectedScene
 from mesh.jobs.planning.targets import SceneTarget
@@ -53,12 +53,14 @@ def check_snapshot(spec: JobSpec, renderer: Engine[Any]) -> None:
     if spec.snapshot is None:
         return
     if not os.path.isfile(spec.snapshot):
-        raise BadSpec(reason=f"--snapshot: there is no file {spec.snapshot!r}.")
+        raise BadSpec(reason=marked("--snapshot: there is no file {snapshot!r}.", snapshot=spec.snapshot))
     if not renderer.takes_snapshots:
-        raise BadSpec(reason=f"The renderer {renderer.name} does not support --snapshot.")
+        raise BadSpec(reason=marked("The renderer {name} does not support --snapshot.", name=renderer.name))
     if len(spec.files) > 1 or spec.wait_for_files or spec.checks_out:
         raise BadSpec(
-            reason="--snapshot needs a single SCENE, and cannot be used with --wait-for-files or a checkout."
+            reason=marked(
+                "--snapshot needs a single SCENE, and cannot be used with --wait-for-files or a checkout."
+            )
         )
 
 

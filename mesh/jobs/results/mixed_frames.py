@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterable
 
+from mesh.errors import marked
 from mesh.jobs.results.collection import FrameWritten
 from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import Records
@@ -33,7 +34,9 @@ def mixed_frames_warning(records: Records, job: str, written: Iterable[FrameWrit
 
 
 def mixed_frames_text(frames: Collection[int], example: str) -> str:
-    return (
-        f"--skip-existing mixes new files with old ones in {frames_in_words(frames)}: it keeps {example}, which may be of "
-        "an earlier version. To replace whole frames, use --overwrite instead"
+    return marked(
+        "--skip-existing mixes new files with old ones in {frames}: it keeps {example}, which may be of "
+        "an earlier version. To replace whole frames, use --overwrite instead",
+        frames=frames_in_words(frames),
+        example=example,
     )

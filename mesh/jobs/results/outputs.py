@@ -18,7 +18,7 @@ from pathlib import Path
 from mesh.config.names import composed
 from mesh.engines.payloads.complete import is_complete
 from mesh.engines.protocol import Existing
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.traits import FRAME_IN_MEMORY
 from mesh.model.words import listed
@@ -51,7 +51,7 @@ _FOREIGN = frozenset(
     )
 )
 """Endings of pictures and movies: who gives one means no folder of that name."""
-_OWN_FORMATS = " (`mesh submit SCENE --help` lists the renderer's own options, such as a file format)"
+_OWN_FORMATS = marked(" (`mesh submit SCENE --help` lists the renderer's own options, such as a file format)")
 
 
 class BadOutput(MeshError):
@@ -212,7 +212,8 @@ def parse_output(
     if ending in _FOREIGN and not is_image:
         written = listed(own) if own else "EXR and PNG"
         raise BadOutput(
-            text=text, reason=f"frames are written as {written}, not as {ending}{_OWN_FORMATS if own else ''}"
+            text=text,
+            reason=f"frames are written as {written}, not as {ending}" + (_OWN_FORMATS if own else ""),
         )
     if _may_be_folder(text) and not is_image:
         movie = Path(file_name(name))
@@ -225,7 +226,10 @@ def parse_output(
     if "#" not in stem and frames > 1:
         raise BadOutput(text=text, reason=f"{frames} frames need frame padding (####) in the file name")
     if is_image and ending not in chosen:
-        raise BadOutput(text=text, reason=f"it ends in {ending}, which is not among the formats of --format")
+        raise BadOutput(
+            text=text,
+            reason=marked("it ends in {ending}, which is not among the formats of --format", ending=ending),
+        )
     return OutputPattern(path.parent, stem, (ending,) if is_image and not (own or formats) else chosen)
 
 

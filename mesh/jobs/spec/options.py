@@ -15,6 +15,7 @@ from mesh.config.paths import anchored
 from mesh.config.values import flag
 from mesh.engines.contract import Engine
 from mesh.engines.registry import engine, engines
+from mesh.errors import marked
 from mesh.jobs.files.restrictions import runs_template
 from mesh.jobs.spec import values
 from mesh.jobs.spec.job_spec import BadSpec, JobSpec, is_built_in_config
@@ -157,7 +158,7 @@ def guess_engine(name: str | None, files: Iterable[str | Path]) -> Engine[Any]:
     """
     if name:
         if engine(name).internal:
-            raise BadSpec(reason=f"{name} renders no scenes; see `mesh encode --help`")
+            raise BadSpec(reason=marked("{name} renders no scenes; see `mesh encode --help`", name=name))
         return engine(name)
     # A template's file may be the value of an option, as in `--with room.pov shot.blend`.
     found = (one for file in files for one in engines() if Path(file).suffix.lower() in one.endings)

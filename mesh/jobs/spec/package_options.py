@@ -9,6 +9,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from mesh.errors import marked
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.spec.job_spec import SOURCE_FIELDS, SUBTITLE_FIELDS, BadSpec
 from mesh.jobs.spec.keys import Key, PathBase
@@ -223,10 +224,12 @@ def read_request(source: str, values: Mapping[str, Any], look: Look) -> PackageR
     """`values` has what was read for each key's name. Raises BadSpec and BadFrameRate. The request itself is checked later."""
     given = {key.name: values.get(key.name, key.default) for key in KEYS}
     if (given["dcp"] is None) == (given["imf"] is None):
-        raise BadSpec(reason="Specify either --dcp DIR or --imf DIR.")
+        raise BadSpec(reason=marked("Specify either --dcp DIR or --imf DIR."))
     other, foreign = ("--dcp", _DCP_ONLY) if given["dcp"] is None else ("--imf", _IMF_ONLY)
     if name := next((one for one in foreign if given[one] is not None and given[one] is not False), None):
-        raise BadSpec(reason=f"--{name.replace('_', '-')} applies only to {other}.")
+        raise BadSpec(
+            reason=marked("--{name} applies only to {other}.", name=name.replace("_", "-"), other=other)
+        )
     texts = {name: given.get(name) for name in _TEXTS}
     return PackageRequest(
         source,
@@ -265,7 +268,7 @@ def _dcp_settings(given: dict[str, Any]) -> DcpSettings:
 def _imf_settings(given: dict[str, Any]) -> ImfSettings:
     size = re.fullmatch(r"([1-9][0-9]{0,4})[xX]([1-9][0-9]{0,4})", given["resolution"] or "")
     if given["resolution"] is not None and size is None:
-        raise BadSpec(reason="--resolution: IMF takes a size such as 1920x1080.")
+        raise BadSpec(reason=marked("--resolution: IMF takes a size such as 1920x1080."))
     return ImfSettings(
         size=(int(size[1]), int(size[2])) if size else None,
         fit=given["fit"] and FrameFit(given["fit"]),

@@ -8,7 +8,7 @@ from typing import Any
 
 from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.config.unknown_keys import similar
-from mesh.errors import Mistakes
+from mesh.errors import Mistakes, marked
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.spec.job_spec import SHARED, BadSpec, JobSpec
 from mesh.jobs.spec.keys import Key
@@ -39,7 +39,7 @@ def request_of(source: str, request: ShotPackageRequest) -> PackageRequest:
         try:
             value = _SWITCH(text) == "true" if key.is_switch else read(text)
         except ValueError as error:
-            mistakes.add(BadSpec(reason=f"--package {key.flag}: {error}."))
+            mistakes.add(BadSpec(reason=marked("--package {key}: {error}.", key=key.flag, error=error)))
         else:
             values[key.name] = (*values.get(key.name, ()), value) if key.repeats else value
     mistakes.tell()
@@ -69,7 +69,7 @@ def _given(spec: JobSpec) -> Iterator[tuple[Key, str]]:
     own = _pairs(spec.package)
     for key, text in own:
         if key.flag in _OF_THE_SPEC:
-            raise BadSpec(reason=f"--package does not take {key.flag}. Use --{key.flag} itself.")
+            raise BadSpec(reason=marked("--package does not take {key}. Use --{key} itself.", key=key.flag))
         yield key, _path(spec, key, text) if key.path else text
     for flag, text in given_options(spec, ("dcp", "imf", "overwrite", *SHARED)):
         if all(key.flag != flag for key, _ in own):
@@ -80,10 +80,12 @@ def _path(spec: JobSpec, key: Key, text: str) -> str:
     try:
         path = os.path.expanduser(on_this_machine(text))
     except ValueError as error:
-        raise BadSpec(reason=f"--package {key.flag}: {error}.") from None
+        raise BadSpec(reason=marked("--package {key}: {error}.", key=key.flag, error=error)) from None
     if spec.checks_out and not os.path.isabs(path):
         raise BadSpec(
-            reason=f"--package {key.flag} needs an absolute path, because the checkout is not kept."
+            reason=marked(
+                "--package {key} needs an absolute path, because the checkout is not kept.", key=key.flag
+            )
         )
     return os.path.abspath(os.path.join(spec.folder, path))
 
@@ -95,9 +97,21 @@ def _pairs(options: Iterable[str]) -> list[tuple[Key, str]]:
         key = _BY_FLAG.get(flag := name.strip().removeprefix("--").replace("_", "-"))
         if key is None:
             close = similar(flag, _BY_FLAG)
-            hint = f"Did you mean {' or '.join(close)}?" if close else "`mesh package --help` lists them."
-            raise BadSpec(reason=f"--package: there is no option {flag[:64]!r}. {hint}")
+            hint = (
+                f"Did you mean {' or '.join(close)}?"
+                if close
+                else marked("`mesh package --help` lists them.")
+            )
+            raise BadSpec(
+                reason=marked("--package: there is no option {key!r}. {hint}", key=flag[:64], hint=hint)
+            )
         if "\0" in text or not (text or (key.is_switch and not equals)):
-            raise BadSpec(reason=f"--package {flag} needs a value, as in {flag}={key.metavar or 'VALUE'}.")
+            raise BadSpec(
+                reason=marked(
+                    "--package {key} needs a value, as in {key}={metavar}.",
+                    key=flag,
+                    metavar=key.metavar or "VALUE",
+                )
+            )
         pairs.append((key, text or "true"))
     return pairs

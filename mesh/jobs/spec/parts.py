@@ -13,6 +13,7 @@ from typing import Any
 from mesh.api.terms import JobTerms
 from mesh.engines.output.writer_client import WriterClient
 from mesh.engines.protocol import Existing
+from mesh.errors import marked
 from mesh.jobs.spec import values
 from mesh.jobs.spec.job_spec import SOURCE_FIELDS, SUBTITLE_FIELDS, BadSpec, JobSpec, is_built_in_config
 from mesh.jobs.spec.options import FIELDS
@@ -36,7 +37,9 @@ _TERMS = (
 def terms_of(spec: JobSpec) -> JobTerms:
     limits = {name: value for name in _LIMITS if (value := getattr(spec, name)) is not None}
     if limits and not spec.progressive:
-        raise BadSpec(reason=f"--{next(iter(limits)).replace('_', '-')} needs --progressive.")
+        raise BadSpec(
+            reason=marked("--{limits} needs --progressive.", limits=next(iter(limits)).replace("_", "-"))
+        )
     with suppress(ValueError):  # the node reports it with the other terms
         spec = replace(spec, start_at=absolute_start(spec.start_at))
     return JobTerms(
@@ -55,10 +58,13 @@ def with_terms(spec: JobSpec, terms: JobTerms) -> JobSpec:
 
 def existing_of(spec: JobSpec) -> Existing:
     if spec.overwrite and spec.skip_existing:
-        raise BadSpec(reason="--overwrite and --skip-existing cannot be used together.")
+        raise BadSpec(reason=marked("--overwrite and --skip-existing cannot be used together."))
     if spec.update and (spec.overwrite or spec.skip_existing or spec.destination):
         raise BadSpec(
-            reason=f"--update cannot be used with {'a `destination`' if spec.destination else '--overwrite or --skip-existing'}."
+            reason=marked(
+                "--update cannot be used with {which}.",
+                which="a `destination`" if spec.destination else "--overwrite or --skip-existing",
+            )
         )
     if spec.overwrite or spec.update:
         return Existing.OVERWRITE
@@ -73,15 +79,22 @@ def look_of(spec: JobSpec) -> Look:
         raise DenoiserMissing()
     if config is None:
         if spec.display:
-            raise BadSpec(reason="--display requires --ocio.")
+            raise BadSpec(reason=marked("--display requires --ocio."))
         if view not in (None, *View):
             raise BadSpec(
-                reason=f"--view: {view!r} is not one of {', '.join(View)}; other views require --ocio."
+                reason=marked(
+                    "--view: {view!r} is not one of {views}; other views require --ocio.",
+                    view=view,
+                    views=", ".join(View),
+                )
             )
         return Look(View(view or View.AGX), stops, spec.denoise, spec.exr_bits, metering=metering)
     if not is_built_in_config("ocio", config) and not Path(config).is_file():
         raise BadSpec(
-            reason=f"--ocio: there is no file {config!r}; specify an existing file or ocio://default."
+            reason=marked(
+                "--ocio: there is no file {config!r}; specify an existing file or ocio://default.",
+                config=config,
+            )
         )
     look = Look(
         View.AGX, stops, spec.denoise, spec.exr_bits, OcioView(config, spec.display, view or ""), metering
@@ -114,8 +127,12 @@ def check_look(look: Look, files: Sequence[str]) -> None:
     if files and look != Look():
         endings = listed(file.removeprefix("*") for file in files)
         raise BadSpec(
-            reason=f"{' '.join(look_words(look))} cannot change the {endings} files that this renderer writes itself. "
-            "Change the setting in the scene, or with an option listed by `mesh submit SCENE --help`, and submit again."
+            reason=marked(
+                "{look_words} cannot change the {endings} files that this renderer writes itself. Change the "
+                "setting in the scene, or with an option listed by `mesh submit SCENE --help`, and submit again.",
+                look_words=" ".join(look_words(look)),
+                endings=endings,
+            )
         )
 
 

@@ -139,7 +139,7 @@ class _Chooser:
             )
             if fourth.basis is Basis.ASSUMED:
                 raise self._unknown(reason, remedy)
-            yield f"in {self._name}, {reason}. {remedy}"
+            yield f"in {self._name}, {reason}. " + remedy
 
     def _check_others(self, mix: Mix, others: Mix) -> Iterator[str]:
         """A movie's further tracks may be other mixes. Further stems are not, unless they are its stereo version."""

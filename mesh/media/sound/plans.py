@@ -10,6 +10,7 @@ from fractions import Fraction
 from pathlib import Path
 from typing import Annotated
 
+from mesh.errors import marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.errors import BadSoundOptions, UnusableSound
 from mesh.media.sound.speakers import SoundLayout, Speaker, parse_order
@@ -151,7 +152,8 @@ def _sounds_in(folder: Path) -> list[Path]:
     for one in found:  # only the folder itself was checked against what a watched folder may read
         if not Path(os.path.realpath(one)).is_relative_to(os.path.realpath(folder)):
             raise UnusableSound(
-                path=one, reason="it is a link that leaves its folder, so it needs a --stem of its own"
+                path=one,
+                reason=marked("it is a link that leaves its folder, so it needs a --stem of its own"),
             )
     return in_order_of_names(found)
 

@@ -80,7 +80,9 @@ def _read(path: Path) -> bytes:
         with _parsed(data) as font:
             is_restricted = "OS/2" in font and font["OS/2"].fsType & 15 == _RESTRICTED_LICENCE
         if is_restricted:
-            raise UnreadableText("has a licence that forbids embedding it. Choose another --subtitle-font")
+            raise UnreadableText(
+                marked("has a licence that forbids embedding it. Choose another --subtitle-font")
+            )
     return data
 
 

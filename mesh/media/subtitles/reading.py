@@ -45,11 +45,19 @@ def read_tracks(
         *_with_languages(request.captions, request.caption_language, is_captions=True),
     ]
     if request and not named:
-        raise BadSubtitles(reason="there are options for them, but no files. Add --subtitles or --captions")
+        raise BadSubtitles(
+            reason=marked("there are options for them, but no files. Add --subtitles or --captions")
+        )
     if request.subtitle_font and use is not SubtitleUse.DCP:
-        raise BadSubtitles(reason="only a DCP embeds a font. Leave out --subtitle-font")
+        raise BadSubtitles(reason=marked("only a DCP embeds a font. Leave out --subtitle-font"))
     if not MIN_FRAME <= (request.subtitle_start or 0) <= MAX_FRAME:
-        raise BadSubtitles(reason=f"--subtitle-start must be a frame from {MIN_FRAME} to {MAX_FRAME}")
+        raise BadSubtitles(
+            reason=marked(
+                "--subtitle-start must be a frame from {min_frame} to {max_frame}",
+                min_frame=MIN_FRAME,
+                max_frame=MAX_FRAME,
+            )
+        )
     if len(named) > MAX_TRACKS:
         raise BadSubtitles(reason=f"there are more than {MAX_TRACKS} files. Leave some out")
     start, mistakes, tracks = _start(request.subtitle_time), Mistakes(), []
@@ -72,14 +80,22 @@ def _with_languages(
     flag = _language_flag(is_captions)
     if languages and len(languages) != len(paths):
         raise BadSubtitles(
-            reason=f"{flag} is given {plural(len(languages), 'time')} for {plural(len(paths), 'file')}. "
-            "Give it once for each file, in the same order"
+            reason=marked(
+                "{flag} is given {times} for {files}. Give it once for each file, in the same order",
+                flag=flag,
+                times=plural(len(languages), "time"),
+                files=plural(len(paths), "file"),
+            )
         )
     for index, path in enumerate(paths):
         tag = language_tag(languages[index]) if languages else None
         if languages and tag is None:
             raise BadSubtitles(
-                reason=f"{flag} must be a tag such as en or pt-BR, not {languages[index][:40]!r}"
+                reason=marked(
+                    "{flag} must be a tag such as en or pt-BR, not {language!r}",
+                    flag=flag,
+                    language=languages[index][:40],
+                )
             )
         yield Path(path), tag, is_captions
 
@@ -91,7 +107,9 @@ def _language_flag(is_captions: bool) -> str:
 def _start(text: str | None) -> int:
     time = re.fullmatch(r"(-?)([0-9]{1,2}:[0-5][0-9]:[0-5][0-9])(?:[.,]([0-9]{1,3})|:00)?", text or "0:00:00")
     if time is None:
-        raise BadSubtitles(reason=f"--subtitle-time must be a time such as 01:00:00.000, not {text!r:.40}")
+        raise BadSubtitles(
+            reason=marked("--subtitle-time must be a time such as 01:00:00.000, not {text!r:.40}", text=text)
+        )
     return milliseconds(time[2], time[3]) * (-1 if time[1] else 1)
 
 
@@ -134,7 +152,10 @@ def _decoded(data: bytes, encoding: str | None, language: str) -> tuple[str, lis
         text = data.decode(chosen).rstrip("\0\x1a")
     except LookupError:
         raise UnreadableText(
-            f"cannot be read as {chosen[:40]!r}. Name an encoding such as --subtitle-encoding cp1250"
+            marked(
+                "cannot be read as {chosen!r}. Name an encoding such as --subtitle-encoding cp1250",
+                chosen=chosen[:40],
+            )
         ) from None
     except ValueError:
         raise UnreadableText(
@@ -143,7 +164,9 @@ def _decoded(data: bytes, encoding: str | None, language: str) -> tuple[str, lis
         ) from None
     if "\0" in text:
         raise UnreadableText("is not a text file. Name an SRT, WebVTT or TTML file")
-    note = f"is not Unicode, and was read as {chosen}. If that is wrong, use --subtitle-encoding"
+    note = marked(
+        "is not Unicode, and was read as {chosen}. If that is wrong, use --subtitle-encoding", chosen=chosen
+    )
     return text.lstrip("\ufeff"), [] if found else [note]
 
 

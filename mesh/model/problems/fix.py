@@ -7,6 +7,7 @@ from dataclasses import field
 from enum import StrEnum
 from typing import Any
 
+from mesh.errors import MarkedText, MessagePart, marked, marks_of
 from mesh.lazy.dataclasses import dataclass
 from mesh.system import commands
 
@@ -58,10 +59,16 @@ class Fix:
     """The placeholder in `command` that the user must replace, such as `FOLDER`."""
     request: FixRequest | None = None
     """Null if no button can run it, or if this node may not."""
+    parts: tuple[MessagePart, ...] = ()
+    """For advice, `text` in pieces. It is left out if that names no option or command."""
+
+    OMITTED_IF_EMPTY = ("parts",)
 
     @property
     def sentence(self) -> str:
-        return f"{self.text}: `{self.command}`" if self.command else self.text
+        if self.command:
+            return marked("{text}: `{command}`", text=self.text, command=self.command)
+        return MarkedText(self.parts) if self.parts else self.text
 
     @property
     def placed_command(self) -> str:
@@ -119,4 +126,4 @@ class Action:
 
 def advice(text: str) -> Fix:
     """Return a fix that the farm cannot carry out."""
-    return Fix("", text)
+    return Fix("", text, parts=marks_of(text))

@@ -8,7 +8,7 @@ from itertools import chain
 
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
-from mesh.errors import MeshError
+from mesh.errors import MeshError, as_marked, marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.builds import BLENDER, accepts, build_for, is_same_series, mixes, needs_of, with_mixing
 from mesh.model.features import Feature
@@ -104,7 +104,7 @@ class Fixes:
         if self._with(None) or self._reach(_unbound(manifest)) == self._reach(manifest):
             return
         if self._with(Obstacle.CARD):  # resubmitting would choose these cards again
-            yield advice("It can use other kinds of card if you submit it with --no-split")
+            yield advice(marked("It can use other kinds of card if you submit it with --no-split"))
         else:
             text = "Start again on the devices that are available now"
             yield self._job.resubmit().offer(text)
@@ -131,7 +131,7 @@ class Fixes:
         if options := max(reach, key=reach.__getitem__):
             more = plural(reach[options] - now, "more machine")
             outcome = f"{more} would join" if is_shared else "It can start"
-            yield advice(f"{outcome} if you submit it with {options}")
+            yield advice(f"{outcome} if you submit it with " + marked(options))
 
     def _reach(self, manifest: Manifest) -> int:
         """Count the machines that could render the job with this manifest, including those that are on hold for now."""
@@ -156,7 +156,7 @@ class Fixes:
         except MeshError:  # this node lacks the engine, or the job is from a later release
             return
         for text in dict.fromkeys(renderer.without(options, (need,)) for need in sorted(needs)):
-            yield advice(text.rstrip("."))
+            yield advice(as_marked(text).without_full_stop())
 
     def _edits(self) -> Iterator[Fix]:
         if nodes := sorted(self._nodes(Obstacle.EXCLUDED, Obstacle.BLOCKED))[:MAX_LISTED]:
@@ -176,4 +176,4 @@ class Fixes:
     def _advice(self) -> Iterator[Fix]:
         for obstacle, text in _ADVICE.items():
             if nodes := self._nodes(obstacle):
-                yield advice(text.format(who=self.reasons.subject(nodes)))
+                yield advice(marked(text, who=self.reasons.subject(nodes)))

@@ -7,6 +7,7 @@ from dataclasses import replace
 from enum import IntEnum
 from itertools import islice
 
+from mesh.errors import marked
 from mesh.gossip.events import Member
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.blender_releases import build_name, is_supported, matches
@@ -49,7 +50,7 @@ class InstallAdvisor:
             return
         release = manifest.build.partition("-")[0]
         if manifest.engine != BLENDER:
-            yield advice("`mesh engines` lists the renderers of each machine")
+            yield advice(marked("`mesh engines` lists the renderers of each machine"))
         elif series_of(BLENDER, manifest.build) and is_supported(release):
             yield from self._downloads(manifest, release, lacking)
         else:
@@ -117,6 +118,13 @@ class InstallAdvisor:
             return advice(f"Install Blender {release} in {place}, and start new workers{then}")
         if route is _Route.BY_HAND:
             who = who or "the machines that cannot be managed remotely"
-            return advice(f"Run `mesh engines install blender {release}` on {who}{then}")
+            return advice(
+                marked(
+                    "Run `mesh engines install blender {release}` on {who}{then}",
+                    release=release,
+                    who=who,
+                    then=then,
+                )
+            )
         action = install_blender(release, nodes, may_manage=self.is_admin or nodes == [self.me])
         return action.offer(f"{action.label} on {who or 'all machines'}{then}")

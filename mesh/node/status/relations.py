@@ -7,7 +7,7 @@ from functools import lru_cache
 
 from mesh.engines.movie_options import ENGINE, MovieOptions
 from mesh.engines.options import unpack
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.model.frames import FrameSet, covers, format_frames
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.problems.actions import JobRef
@@ -81,14 +81,14 @@ def outdated_problem(view: JobView, views: Views, told: JobContext) -> Problem |
 def _update(job: JobRef, view: JobView, views: Views, *, was_resubmitted: bool) -> Fix:
     kind = kind_of(view.manifest)
     if kind not in (Kind.MOVIE, Kind.SEGMENTS, Kind.PACKAGE):
-        return advice("Submit this job's scene again with --update")
+        return advice(marked("Submit this job's scene again with --update"))
     if kind is not Kind.SEGMENTS and views.graph.owner(view.job):
-        return advice("Submit its shot again with --update")
+        return advice(marked("Submit its shot again with --update"))
     if kind is Kind.PACKAGE:
         return advice("Make the package again from the new frames")
     if was_resubmitted and _can_be_made_again(view, views):
         return job.resubmit().offer("Make the movie again")
-    return advice("Encode the folder that has the new frames, or repeat the --update that made it")
+    return advice(marked("Encode the folder that has the new frames, or repeat the --update that made it"))
 
 
 def _can_be_made_again(view: JobView, views: Views) -> bool:

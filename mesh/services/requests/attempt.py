@@ -14,7 +14,7 @@ from mesh.api.errors import NoNode
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.sandbox.launch import node_environment
-from mesh.errors import ExitCode, MeshError, NotMounted
+from mesh.errors import ExitCode, MeshError, NotMounted, joined, marked
 from mesh.jobs.files.sending import is_out_of_space, is_temporary_failure
 from mesh.jobs.planning.caller import Caller, StoredRequest
 from mesh.jobs.planning.clashes import ReadsOldFrames
@@ -124,11 +124,11 @@ class RequestAttempt:
             return NODE_IS_STARTING
         if self.request.kind is RequestKind.PRESS and error.exit_code is not ExitCode.NO_MESH:
             # It must not hold up the presses behind it.
-            return Fail(" ".join(str(in_terms_of_the_panel(part, self.request.name)) for part in error.each))
+            return Fail(joined(" ", (in_terms_of_the_panel(part, self.request.name) for part in error.each)))
         is_final = any(isinstance(part, UpdateOvertaken | AnotherShot) for part in error.each)
         if is_temporary_failure(error) or (self.spec.wait_for_files and not is_final):
             return Block(known_blocker(error, BlockerKind.ERROR) or _blocker_of(error))
-        return Fail(str(error))
+        return Fail(error.marked_text)
 
     def _after_success(self, summary: PlanSummary) -> Event:
         request = self.request
@@ -137,7 +137,9 @@ class RequestAttempt:
             before, now = request.outcome, result.outcome
             if before and now.frames and (now.frames, now.reason) == (before.frames, before.reason):
                 return Fail(
-                    "its frames were removed before its movie could be made. Make the movie with `mesh encode`"
+                    marked(
+                        "its frames were removed before its movie could be made. Make the movie with `mesh encode`"
+                    )
                 )
             return Defer(result)
         return Start(result) if summary.jobs else Skip(result)

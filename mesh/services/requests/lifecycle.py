@@ -10,6 +10,7 @@ from dataclasses import replace
 from mesh.api.bodies.core import PendingRequest
 from mesh.api.bodies.edits import RequestEdits
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
+from mesh.errors import marks_of
 from mesh.jobs.controls import changed_controls, controls_of
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.blockers import Blocker
@@ -236,4 +237,5 @@ def _with_result(request: Request, result: Result) -> Request:
     earlier = request.outcome.jobs if request.outcome else ()
     outcome = replace(result.outcome, jobs=tuple(dict.fromkeys((*earlier, *result.outcome.jobs))))
     awaited = tuple(dict.fromkeys((*request.awaited, *result.awaited)))
-    return replace(request, outcome=outcome, notes=result.notes, awaited=awaited)
+    parts = tuple(filter(None, map(marks_of, (outcome.reason, *outcome.left, *result.notes))))
+    return replace(request, outcome=outcome, notes=result.notes, awaited=awaited, parts=parts)

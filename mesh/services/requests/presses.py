@@ -53,7 +53,7 @@ def read_press(job: JobId, file: Path) -> Request:
     except FileNotFoundError:
         raise
     except MeshError as error:
-        reason = str(error)
+        reason: str = error.marked_text
     except Exception as error:  # noqa: BLE001 - the file stays, so it would stop all requests for good
         reason = f"Its request {file} cannot be read: {error}. Render it again."
     else:

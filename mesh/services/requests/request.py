@@ -6,6 +6,7 @@ from mesh.api.bodies.core import PendingRequest
 from mesh.api.bodies.edits import NO_EDITS, RequestEdits
 from mesh.api.bodies.plans import ShotPlan
 from mesh.api.terms import JobTerms
+from mesh.errors import MarkedText, MessagePart
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.blockers import Blocker
 from mesh.model.ids import JobId
@@ -48,6 +49,13 @@ class Request:
     """The path of a watched job file."""
     key: str = ""
     """Identifies the shot within that file."""
+    parts: tuple[tuple[MessagePart, ...], ...] = ()
+    """The pieces of each text in `notes` and `outcome` that has marks, because JSON stores those texts as plain strings."""
+
+    OMITTED_IF_EMPTY = ("parts",)
+
+    def parts_of(self, text: str) -> tuple[MessagePart, ...]:
+        return next((parts for parts in self.parts if MarkedText(parts) == text), ())
 
     @property
     def name(self) -> str:

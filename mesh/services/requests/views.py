@@ -69,6 +69,7 @@ def job_status(request: Request, requests: Mapping[JobId, Request], jobs: Jobs, 
         height=height,
         **subject_fields(body.engine, body.options, body.scene),
         failures=(request.outcome.reason,) if request.outcome and has_failed else (),
+        failure_parts=request.parts_of(request.outcome.reason) if request.outcome and has_failed else (),
         priority=terms.priority,
         category=terms.category,
         tags=terms.tags,
@@ -118,7 +119,7 @@ def press_outcome(request: Request) -> InboxOutcome:
     """The response of `/v1/inbox`."""
     shot = request.outcome
     job = shot.jobs[0] if shot and shot.jobs else ""
-    return InboxOutcome(not request.is_open, _waiting(request), job, shot, request.notes)
+    return InboxOutcome(not request.is_open, _waiting(request), job, shot, request.notes, request.parts)
 
 
 def _waiting(request: Request) -> str:

@@ -2,22 +2,18 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Iterator
 from pathlib import Path
 
 from mesh.config.watch import WatchConfig
 from mesh.engines.registry import renderers
+from mesh.errors import MessagePart, as_marked
 from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry
 from mesh.jobs.planning.wishes import renderer_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Permission
 from mesh.jobs.spec.options import keys_for
 from mesh.jobs.spec.permissions import PermissionNeed, permission_needs
-
-_COMMAND_OR_FLAG = re.compile(
-    r"`[^`]*`|\bmesh [a-z]+ [^\n]*|(?<![^\s(])(-o|--[a-z][a-z-]*[a-z])(?![\w/-]|\.\w)(=)?"
-)
 
 
 def refusals(entry: JobEntry, spec: JobSpec, config: WatchConfig) -> Iterator[BadJobFile]:
@@ -48,15 +44,19 @@ def _granted(need: PermissionNeed, config: WatchConfig) -> tuple[bool, str]:
 
 
 def in_terms_of_keys(message: str) -> str:
-    """Replace the flags of `mesh submit` by the keys of a job file. Whole commands stay as they are."""
+    """Word the parts that are options of `mesh submit` as the keys of a job file."""
     keys = {f"--{one.flag}": one for renderer in renderers() for one in keys_for(renderer)}
+    keys["-o"] = keys["--output"]
 
-    def as_key(match: re.Match[str]) -> str:
-        key = keys.get("--output" if match[1] == "-o" else match[1])
+    def words(part: MessagePart) -> str:
+        flag, _, value = part.option.partition(" ")
+        key = keys.get(flag.removesuffix("="))
         if key is None:
-            return match[0]
-        return (
-            f"{key.flag} = true" if key.is_switch else f"{key.flag} = " if match[2] else f"the key {key.flag}"
-        )
+            return part.text
+        if key.is_switch:
+            return f"{key.flag} = true"
+        if value:
+            return f'{key.flag} = "{value}"'
+        return f"{key.flag} = " if flag.endswith("=") else f"the key {key.flag}"
 
-    return _COMMAND_OR_FLAG.sub(as_key, message)
+    return "".join(map(words, as_marked(message).parts))

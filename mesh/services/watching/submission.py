@@ -107,7 +107,7 @@ class WatchedRoute(SubmitRoute):
         except MeshError as error:
             waits = (self._expects_files or is_temporary_failure(error)) and not self._is_refused
             if not waits:
-                return self._status(WatchState.REFUSED, map(str, error.each))
+                return self._status(WatchState.REFUSED, (one.marked_text for one in error.each))
             self._hold_all(error)
             return self._status(WatchState.WAITING, dict.fromkeys(map(reason_to_wait, error.each)))
         listed = {job.job for job in jobs}
@@ -282,7 +282,7 @@ class WatchedRoute(SubmitRoute):
         """Apply the changed terms of the jobs that existed already, and return all jobs for the file's status."""
         plan = submitted.plan
         for new in submitted.jobs:
-            self._notes += (f"{note.job}: {note.text}" for note in (*new.planned.notes, *new.notes))
+            self._notes += (f"{note.job}: " + note.text for note in (*new.planned.notes, *new.notes))
         for job in plan:
             identity = self._identities[job.spec.ticket]
             if (
@@ -295,7 +295,7 @@ class WatchedRoute(SubmitRoute):
                 self._notes.append(f"every frame is already in {job.pattern}")
         jobs = self._history.jobs_of([self._identities[job.spec.ticket] for job in plan])
         for job, shot in submitted.shots.items():
-            self._notes += (f"{shot.name}: {text}" for text in (shot.reason, *shot.left))
+            self._notes += (f"{shot.name}: " + text for text in (shot.reason, *shot.left))
             ticket, is_held = self._identities[job.spec.ticket].ticket, job in submitted.held
             jobs = [one for one in jobs if not _is_obsolete(one, ticket, shot, is_held=is_held)]
             continued = (one for one in shot.jobs if all(one != listed.job for listed in jobs))

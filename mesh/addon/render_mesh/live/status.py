@@ -3,7 +3,7 @@
 
 from typing import NamedTuple
 
-from ..words import counted, for_blender
+from ..words import counted
 
 FINISHED = ("done", "resting")
 
@@ -19,7 +19,7 @@ def status_line(status, is_current):
     """Describe a session. `status` is its `LiveStatus`, or None until the node has reported one."""
     if status is None:
         return StatusLine("Updating: waiting for the farm")
-    state, message = status["state"], for_blender(status["message"])
+    state, message = status["state"], status["message"]
     if state == "failed":
         return StatusLine(message, is_trouble=True)
     if state in ("waiting", "loading"):

@@ -11,7 +11,8 @@ import bpy
 from .. import addons, caption, edits, libraries, missing_links
 from ..identity import scene_name
 from ..operators import file_name
-from ..words import for_blender, unsaved_words
+from ..option_names import for_blender
+from ..words import unsaved_words
 from .link import Link
 from .snapshots import scene_settings
 from .status import StatusLine, status_line

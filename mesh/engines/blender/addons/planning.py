@@ -18,7 +18,7 @@ from mesh.engines.blender.settings import AddonsNeedScripts, Options
 from mesh.engines.blender.versions import dotted, numbers
 from mesh.engines.contract import Build, Wish
 from mesh.engines.file_map import temporary_file
-from mesh.errors import MeshError, Mistakes
+from mesh.errors import MeshError, Mistakes, marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.scenes.project import is_inside
 
@@ -155,7 +155,9 @@ def _check_blender(addon: Addon, build: Build) -> None:
             if version < addon.oldest_blender
             else f"a Blender older than {dotted(addon.too_new_blender)}"
         )
-        reason = (
-            f"it needs {wanted}, but the scene is opened with {build.name}. Choose a version with --blender"
+        reason = marked(
+            "it needs {wanted}, but the scene is opened with {name}. Choose a version with --blender",
+            wanted=wanted,
+            name=build.name,
         )
         raise BadAddon(path=addon.path, reason=reason)

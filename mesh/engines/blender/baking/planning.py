@@ -22,7 +22,7 @@ from mesh.engines.blender.baking.scene import SceneBaking
 from mesh.engines.blender.builds import FLOWS
 from mesh.engines.blender.settings import MAX_SIMULATIONS, BakeOptions, Options
 from mesh.engines.contract import Plan
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.model.needs import is_for_addons
 from mesh.scenes.pack import listed
 
@@ -56,12 +56,13 @@ def plan_rendering(plan: Plan[Options], facts: Any, size: Size | None, file: str
     seen_size = _seen_size(options, facts, size)
     if about["obstacles"] or seen_size or max(plan.frames) > end:
         options = replace(options, exact_simulations=True)
-    obstacles[:0] = ["you chose --play-simulations"] * plan.options.play_simulations
+    obstacles[:0] = [marked("you chose --play-simulations")] * plan.options.play_simulations
     note = f"the simulation of {listed(facts['simulated'])} is not baked, so one machine "
     if obstacles:
         note += (
-            f"bakes it and renders all frames in order. The others cannot render behind that bake, because {obstacles[0]}. "
-            "Bake it in Blender to render on all machines"
+            "bakes it and renders all frames in order. The others cannot render behind that bake, because "
+            + obstacles[0]
+            + ". Bake it in Blender to render on all machines"
         )
     else:
         note += "bakes it while the others render the frames that are ready"

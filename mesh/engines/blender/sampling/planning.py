@@ -43,7 +43,7 @@ def able_to_sample(options: Options, builds: Sequence[str]) -> list[str]:
     if not able:
         reason = "Progressive stills and live views need it, because older versions cannot render a range of samples."
         remedy = how_to_get(Options(options.blender, saved_by=max(options.saved_by[:2], _RECOMMENDED)))
-        raise NoBuild(engine="blender", which=f" {since} or newer", hint=f"{reason} {remedy}")
+        raise NoBuild(engine="blender", which=f" {since} or newer", hint=f"{reason} " + remedy)
     return able
 
 

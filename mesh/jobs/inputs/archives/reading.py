@@ -17,7 +17,7 @@ from mesh.api.client.base import CHUNK
 from mesh.api.convert import from_json
 from mesh.blocks.errors import BadTree
 from mesh.blocks.tree import check_limits, check_path, check_paths
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.jobs.inputs.archives.layout import CHECKSUMS, DESCRIPTION, FORMAT, SCENE, ArchivedJob
 from mesh.model.controls import JobControls
 from mesh.model.frames import parse_ranges
@@ -65,7 +65,13 @@ class JobArchive:
         if not self._members.keys() >= _MAX_BYTES.keys():
             hint = "If it is a zipped project, unpack it and submit the scene file"
             raise UnusableArchive(
-                file, f"it lacks {DESCRIPTION} or {CHECKSUMS}, which `mesh archive` writes. {hint}"
+                file,
+                marked(
+                    "it lacks {description} or {checksums}, which `mesh archive` writes. {hint}",
+                    description=DESCRIPTION,
+                    checksums=CHECKSUMS,
+                    hint=hint,
+                ),
             )
         lines = self._read(CHECKSUMS).decode("utf-8", "replace").split("\n")
         self._checksums = {match[2]: match[1] for line in lines if (match := _CHECKSUM.fullmatch(line))}

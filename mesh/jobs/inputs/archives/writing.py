@@ -23,7 +23,7 @@ from mesh.engines.options import unpack
 from mesh.engines.output.writer_client import WriterClient
 from mesh.engines.protocol import Existing
 from mesh.engines.registry import engine
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, marked
 from mesh.jobs.inputs.archives.layout import CHECKSUMS, DESCRIPTION, FORMAT, FRAMES, LOGS, SCENE, ArchivedJob
 from mesh.jobs.results.collection import Collector, FrameWritten
 from mesh.jobs.results.outputs import OutputPattern, disk_error, parse_output, work_folder
@@ -79,7 +79,7 @@ def check_target(file: Path, *, overwrite: bool) -> None:
     if file.suffix.lower() != ".zip" or file.is_dir():
         raise BadArchiveName(file=file, reason="give the name of a file that ends in .zip")
     if file.exists() and not overwrite:
-        raise BadArchiveName(file=file, reason="it already exists. Add --overwrite to replace it")
+        raise BadArchiveName(file=file, reason=marked("it already exists. Add --overwrite to replace it"))
 
 
 def write_archive(

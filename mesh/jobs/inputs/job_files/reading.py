@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.config.toml_file import BadToml, parse_toml
-from mesh.errors import ExitCode, MeshError
+from mesh.errors import ExitCode, MeshError, as_marked, marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.shots import FilmPlace
 from mesh.model.words import harmless
@@ -27,7 +27,7 @@ class BadJobFile(MeshError):
     kind = "BadJobFile"
 
     def __init__(self, place: object, reason: object, exit_code: ExitCode = ExitCode.USAGE) -> None:
-        super().__init__(place=harmless(str(place)), reason=harmless(str(reason)))
+        super().__init__(place=harmless(str(place)), reason=as_marked(reason).cleaned(harmless))
         self.exit_code = exit_code
         self.cause = reason if isinstance(reason, MeshError) else None
 
@@ -69,7 +69,10 @@ def parse_job_file(file: Path, data: bytes, warn: Callable[[str], None]) -> list
     if len(data) > MAX_BYTES:
         raise BadJobFile(
             file,
-            f"A job file can have at most {MAX_BYTES // 1000} kB. Split it, or add --engine if it is a scene.",
+            marked(
+                "A job file can have at most {max_bytes} kB. Split it, or add --engine if it is a scene.",
+                max_bytes=MAX_BYTES // 1000,
+            ),
         )
     try:
         top = parse_toml(data, lambda message: warn(f"{file}: {message}"))

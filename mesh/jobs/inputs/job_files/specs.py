@@ -12,7 +12,7 @@ from typing import Any
 from mesh.config.paths import with_home
 from mesh.config.unknown_keys import similar
 from mesh.engines.contract import Engine
-from mesh.errors import BadFrameSet, MeshError, Mistakes
+from mesh.errors import BadFrameSet, MeshError, Mistakes, marked
 from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, JobKey
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, names_folder
 from mesh.jobs.spec.job_spec import JobSpec
@@ -83,7 +83,11 @@ def entry_spec(
         and not replaced & {"dcp", "imf"}
     ):
         note(
-            f"{spec.dcp or spec.imf} is not made again, because --frames or -o replaces the job file's value. Add --dcp or --imf to package these frames"
+            marked(
+                "{dcp} is not made again, because --frames or -o replaces the job file's value. Add --dcp or "
+                "--imf to package these frames",
+                dcp=spec.dcp or spec.imf,
+            )
         )
         spec = spec.without_package()
     return spec if "movie" in replaced else _sparing_the_movie(spec, replaced, note)
@@ -95,14 +99,20 @@ def _sparing_the_movie(spec: JobSpec, replaced: set[str], note: Callable[[str], 
         return spec
     if "frames" in replaced:
         note(
-            f"{spec.movie} is left as it is, because --frames replaces the job file's frames. Add --movie FILE to encode these"
+            marked(
+                "{movie} is left as it is, because --frames replaces the job file's frames. Add --movie FILE to encode these",
+                movie=spec.movie,
+            )
         )
         return spec.without_movie()
     if "output" in replaced and spec.output:
         folder = spec.output if names_folder(spec.output) else os.path.dirname(spec.output)
         movie = os.path.join(folder, os.path.basename(spec.movie))
         note(
-            f"the movie is written to {movie}, because -o replaces the job file's output. Choose another place with --movie"
+            marked(
+                "the movie is written to {movie}, because -o replaces the job file's output. Choose another place with --movie",
+                movie=movie,
+            )
         )
         return replace(spec, movie=movie)
     return spec
@@ -124,10 +134,10 @@ def _refuse_unknown(name: str, key: JobKey, options: Iterable[str], *, is_sure: 
     elif close := similar(name, (*options, "file")):
         hint = f"Did you mean {' or '.join(close)}?"
     elif is_sure:
-        hint = "The keys are the options that `mesh submit SCENE --help` lists for this scene."
+        hint = marked("The keys are the options that `mesh submit SCENE --help` lists for this scene.")
     else:
         return
-    raise BadJobFile(key.place, f"There is no key {name}. {hint}")
+    raise BadJobFile(key.place, f"There is no key {name}. " + hint)
 
 
 def _values(option: Key, key: JobKey, folder: Path) -> GivenValues:

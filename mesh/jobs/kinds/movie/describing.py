@@ -37,5 +37,8 @@ def _shared(picture: PictureDescription) -> tuple[tuple[str, str], ...]:
     """Return what all frames must have in common, each with its remedy."""
     return (
         ("is {}x{}".format(*picture.size), "Render all frames at one size"),
-        (f"has a pixel aspect of {float(picture.aspect):.4g}", "Specify the right one with --source-aspect"),
+        (
+            f"has a pixel aspect of {float(picture.aspect):.4g}",
+            marked("Specify the right one with --source-aspect"),
+        ),
     )

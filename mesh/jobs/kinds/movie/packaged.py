@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from mesh.engines.movie_options import PackagedFrames, package_folder
+from mesh.errors import marked
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan, place_tracks
 from mesh.jobs.results.collection import select_frames
@@ -39,7 +40,7 @@ class PackageSource:
         sizes = {(one.width, one.height) for one in map(viewable_picture, tracks.values())}
         if len(sizes) > 1:
             raise NoMovieFrames(
-                name=name, reason="its frames have different sizes. Check it with `mesh verify`"
+                name=name, reason=marked("its frames have different sizes. Check it with `mesh verify`")
             )
         every = range(1, chosen.duration + 1)
         self.frames = FrameSource(

@@ -105,7 +105,9 @@ class FrameSource:
         """
         others = replace(overrides, aspect=0.0) if self.job else overrides
         if others != NO_OVERRIDES and (self.package or (self.job and not self.picture.files)):
-            reason = "its frames are not image files, so there are no tags to override. Leave out the --source options"
+            reason = marked(
+                "its frames are not image files, so there are no tags to override. Leave out the --source options"
+            )
             raise NoMovieFrames(name=self.name, reason=reason)
         overrides = replace(overrides, aspect=overrides.aspect or self.overrides.aspect)
         overrides.check()
@@ -130,7 +132,12 @@ class FrameSource:
                 gap=gap,
             )
             if len(steps) == 1 and frames[2:]:
-                reason = f"its frames have a step of {min(steps)}. Render all of them, with --frames {frames[0]}-{frames[-1]}"
+                reason = marked(
+                    "its frames have a step of {steps}. Render all of them, with --frames {frames}-{last}",
+                    steps=min(steps),
+                    frames=frames[0],
+                    last=frames[-1],
+                )
             raise NoMovieFrames(name=self.name, reason=reason)
         if files and Path(files[0]).suffix.lower() not in IMAGES:
             reason = f"its frames are {files[0]} files. Render them as images, such as PNG or EXR"

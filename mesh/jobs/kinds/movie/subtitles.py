@@ -47,7 +47,7 @@ def place_tracks(
             mistakes.add(_elsewhere(track, timeline))
         font = f" in {track.font_name}" if track.font else ""
         titles.append(f"{track.title} ({plural(shown, 'cue')}{font})")
-        warnings += (f"{track.name} {note}" for note in track.notes)
+        warnings += (f"{track.name} " + note for note in track.notes)
         if outside := len(track.cues) - inside:
             warnings.append(f"{track.name} has {plural(outside, 'cue')} before or after the frames")
     mistakes.tell()

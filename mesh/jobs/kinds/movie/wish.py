@@ -38,10 +38,10 @@ class MovieExists(BadMovie):
 
     def __init__(self, file: object, *, has_update: bool = False) -> None:
         """`has_update` says whether the command has that option."""
-        advice = "Add --overwrite to replace it"
+        advice: str = marked("Add --overwrite to replace it")
         if has_update:
-            advice = "Add --update to replace it if it is stale, or --overwrite to replace it anyway"
-        super().__init__(file=file, reason=f"it already exists. {advice}")
+            advice = marked("Add --update to replace it if it is stale, or --overwrite to replace it anyway")
+        super().__init__(file=file, reason="it already exists. " + advice)
 
 
 class NoEncoder(MeshError):
@@ -148,7 +148,9 @@ def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
         with mistakes:
             _check_output(wish)
     if wish.look.ocio is not None and not wish.look.ocio.is_built_in and not source.config_files:
-        reason = "other nodes cannot read the --ocio file. Collect the frames as EXR, and encode their folder"
+        reason: str = marked(
+            "other nodes cannot read the --ocio file. Collect the frames as EXR, and encode their folder"
+        )
         mistakes.add(BadMovie(file=wish.output, reason=reason))
     if rate is None and wish.settings is None:
         reason = marked(

@@ -108,7 +108,7 @@ def check_package(
         timed_for = movie.rate if movie else frames.rate
         subtitles, texts = plan_subtitles(request, source, timed_for, original, read_subtitles)
         if movie and movie.has_subtitles and not texts:
-            warning = "the movie's subtitles are left out. Give them as files with --subtitles"
+            warning = marked("the movie's subtitles are left out. Give them as files with --subtitles")
             subtitles = replace(subtitles, warnings=(*subtitles.warnings, warning))
         sounds = plan_sounds(request, source, movie, frames, original, read_sound)
         if frames.is_imf and sounds:
@@ -164,7 +164,7 @@ def _with_options(source: FrameSource, request: PackageRequest, variables: Mappi
         and not source.picture.files
         and not source.descriptions
     ):
-        reason = (
+        reason = marked(
             "other nodes cannot read the --ocio file. Collect the frames as EXR, and package their folder"
         )
         raise BadPackageRequest(reason=reason)
@@ -205,7 +205,7 @@ def _read_original(request: PackageRequest) -> Original | None:
     if request.supplement_to is None:
         if request.originals:
             raise BadPackageRequest(
-                reason="--original needs --supplement-to. Name the latest version with that option"
+                reason=marked("--original needs --supplement-to. Name the latest version with that option")
             )
         return None
     original = Original(read_package(request.supplement_to, request.originals))
@@ -234,8 +234,11 @@ def _frame_format(request: PackageRequest, source: FrameSource, original: Origin
         or same.frame_format(size, frames.rate) != frames
     ):
         raise BadPackageRequest(
-            reason=f"a supplement must have the picture format of its original ({original.format}). "
-            "Leave out --fps and the options for the picture, or write a complete package"
+            reason=marked(
+                "a supplement must have the picture format of its original ({format}). Leave out --fps and the "
+                "options for the picture, or write a complete package",
+                format=original.format,
+            )
         )
     return frames
 
@@ -274,7 +277,7 @@ def _reel_starts(request: PackageRequest, numbers: Sequence[int], original: Orig
     if length is not None:
         if length < 1 or starts:
             raise BadPackageRequest(
-                reason="--reel-length must be at least 1, and cannot be combined with --reel-starts"
+                reason=marked("--reel-length must be at least 1, and cannot be combined with --reel-starts")
             )
         return range(length, len(numbers), length)
     if outside := [start for start in starts if not numbers[0] <= start <= numbers[-1]]:

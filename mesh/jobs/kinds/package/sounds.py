@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from blake3 import blake3
 
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.lazy.dataclasses import dataclass
@@ -85,7 +85,10 @@ def _planned(
     found = _SURROUND if len(plan.mix.layout.speakers) > _STEREO else _STEREO
     if found > (request.channels or found):
         raise BadPackageRequest(
-            reason=f"{request.files[0]} has surround sound, which is not mixed down. Leave out --channels, or export the sound as stereo"
+            reason=marked(
+                "{files} has surround sound, which is not mixed down. Leave out --channels, or export the sound as stereo",
+                files=request.files[0],
+            )
         )
     default = earlier[0] if earlier else PlannedSound(_STEREO)
     track = replace(default, channels=request.channels or max(found, default.channels))
@@ -114,7 +117,7 @@ def plan_sounds(
     tracks, span = _requested_tracks(request, is_imf=frames.is_imf), source.span(frames.rate)
     count, earlier = len(source.frames), original.sounds if original else ()
     if request.sound_start is not None and not tracks:
-        raise BadPackageRequest(reason="--sound-start needs --sound or --stem")
+        raise BadPackageRequest(reason=marked("--sound-start needs --sound or --stem"))
     if tracks:
         sounds = [
             read_sound(one, span, earlier[number : number + 1])
@@ -130,13 +133,19 @@ def plan_sounds(
         (own,) = _requests(request, [(str(source.files[0].local),)])
         sounds = [_own_sound(own, movie, span, earlier[:1])]
         if original and earlier and (earlier[1:] or not _is_same(sounds[0].samples(), original.samples(0))):
-            warning = "the movie's sound replaces that of the original. To use another, give it with --sound"
+            warning = marked(
+                "the movie's sound replaces that of the original. To use another, give it with --sound"
+            )
             sounds[0] = replace(sounds[0], warnings=(*sounds[0].warnings, warning))
     elif request.channel_orders:
-        raise BadPackageRequest(reason="--channel-order needs --sound, --stem or a movie that has sound")
+        raise BadPackageRequest(
+            reason=marked("--channel-order needs --sound, --stem or a movie that has sound")
+        )
     elif original is not None:
         if request.channels is not None and any(one.channels != request.channels for one in earlier):
-            raise BadPackageRequest(reason="--channels cannot change the sound of the original. Add --sound")
+            raise BadPackageRequest(
+                reason=marked("--channels cannot change the sound of the original. Add --sound")
+            )
         sounds = [_kept(original, number, count) for number in range(len(earlier))]
         if movie is not None and movie.has_sound:
             sounds[0] = replace(sounds[0], summary="the original's sound tracks in place of the movie's")
@@ -153,7 +162,9 @@ def _requested_tracks(request: PackageRequest, *, is_imf: bool) -> list[tuple[st
     if len(tracks) > (_MAX_TRACKS if is_imf else 1):
         limit = f"at most {_MAX_TRACKS} sound tracks are supported" if is_imf else "a DCP has one sound track"
         raise BadPackageRequest(
-            reason=f"{limit}. If the files are the channels of one mix, give each with --stem"
+            reason=marked(
+                "{limit}. If the files are the channels of one mix, give each with --stem", limit=limit
+            )
         )
     return tracks
 
@@ -162,7 +173,9 @@ def _requests(request: PackageRequest, tracks: Sequence[tuple[str, ...]]) -> lis
     orders = request.channel_orders or ("",)
     if len(orders) not in (1, len(tracks)):
         raise BadPackageRequest(
-            reason="--channel-order does not match the sound tracks. Give it once, or once for each track"
+            reason=marked(
+                "--channel-order does not match the sound tracks. Give it once, or once for each track"
+            )
         )
     return [
         SoundRequest(
@@ -179,7 +192,9 @@ def _requests(request: PackageRequest, tracks: Sequence[tuple[str, ...]]) -> lis
 def _stem_warnings(sounds: Sequence[Path]) -> tuple[str, ...]:
     if len(sounds) > 1 and all(map(named_speakers, distinct_names([one.stem for one in sounds]))):
         return (
-            "each --sound is a track of its own. If the files are the channels of one mix, give each with --stem",
+            marked(
+                "each --sound is a track of its own. If the files are the channels of one mix, give each with --stem"
+            ),
         )
     return ()
 
@@ -191,8 +206,11 @@ def _own_sound(
 
     if abs(span.fps / movie.rate - 1) > _MAX_SPEED_CHANGE:
         raise BadPackageRequest(
-            reason=f"the movie's sound would change its pitch at {float(span.fps):.5g} fps. "
-            "Add --sound with a file that was conformed to that rate"
+            reason=marked(
+                "the movie's sound would change its pitch at {fps:.5g} fps. Add --sound with a file that was "
+                "conformed to that rate",
+                fps=float(span.fps),
+            )
         )
     # Of a movie's mixes, a supplement takes the one that has the original's channels.
     choice = replace(request, channels=request.channels or (earlier[0].channels if earlier else None))
@@ -212,19 +230,26 @@ def _kept(original: Original, number: int, count: int) -> SoundSource:
         return SoundSource(original.sounds[number], partial(original.samples, number))
     if any(piece.strip(b"\0") for piece in original.samples(number)):
         raise BadPackageRequest(
-            reason=f"it has {count} frames, but the sound of its original lasts {sum(original.reels)}. "
-            "Add --sound with a file of the new length"
+            reason=marked(
+                "it has {count} frames, but the sound of its original lasts {length}. Add --sound with a file of the new length",
+                count=count,
+                length=sum(original.reels),
+            )
         )
     return SoundSource(original.sounds[number])
 
 
 def _with_languages(sounds: Sequence[SoundSource], languages: Sequence[str]) -> tuple[SoundSource, ...]:
     if bad := [one for one in languages if not _LANGUAGE.fullmatch(one)]:
-        raise BadPackageRequest(reason=f"{bad[0]!r} is not a language tag. Write --language like en or pt-BR")
+        raise BadPackageRequest(
+            reason=marked("{bad!r} is not a language tag. Write --language like en or pt-BR", bad=bad[0])
+        )
     if not languages:
         return tuple(sounds)
     if not sounds or len(languages) not in (1, len(sounds)):
-        reason = "the languages do not match the sound tracks. Give --language once, or once for each --sound"
+        reason = marked(
+            "the languages do not match the sound tracks. Give --language once, or once for each --sound"
+        )
         raise BadPackageRequest(reason=reason)
     return tuple(
         replace(sound, track=replace(sound.track, language=languages[number % len(languages)]))

@@ -7,7 +7,7 @@ from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
 
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.litter import is_litter
@@ -54,12 +54,12 @@ def check_output(request: PackageRequest) -> None:
         elif content and not _is_package(content):
             problem = "contains other files than a package. Choose a new or empty folder"
         elif content and not request.overwrite:
-            problem = "already exists. Add --overwrite to replace it"
+            problem = marked("already exists. Add --overwrite to replace it")
         elif not (parent.is_dir() and os.access(parent, os.W_OK | os.X_OK)):
             problem = f"cannot be created in {parent}. Choose a folder that you can write to"
         else:
             return
-    raise BadPackageRequest(reason=f"{request.output} {problem}")
+    raise BadPackageRequest(reason=f"{request.output} " + problem)
 
 
 def _content(folder: Path) -> list[Path]:

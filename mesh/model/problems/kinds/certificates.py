@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from mesh.errors import marked
 from mesh.model.problems.fix import advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject
@@ -14,7 +15,11 @@ from mesh.model.problems.problem import Outlook, ProblemSubject
 def expiring(machine: ProblemSubject, *, date: str) -> Words:
     """A machine's certificate ends within two weeks, and no admin has renewed it."""
     sentence = f"its certificate expires on {date}, and it has not reached an admin to renew it"
-    start = advice(f"Run `mesh join` on an admin's machine while {machine.name} is online, which renews it")
+    start = advice(
+        marked(
+            "Run `mesh join` on an admin's machine while {name} is online, which renews it", name=machine.name
+        )
+    )
     message = (
         f"the certificate of {machine.name} expires on {date}: it has not reached an admin to renew it; "
         "start an admin's node, such as the one that created the mesh"
@@ -27,8 +32,11 @@ def expired(machine: ProblemSubject, *, date: str) -> Words:
     """A machine's certificate has ended."""
     sentence = f"its certificate expired on {date}, so other nodes no longer accept it"
     join = advice(
-        f"Run `mesh invite` on an admin's machine. Then stop the node on {machine.name}, run `mesh join --code` "
-        "there and enter the code"
+        marked(
+            "Run `mesh invite` on an admin's machine. Then stop the node on {name}, run `mesh join --code` "
+            "there and enter the code",
+            name=machine.name,
+        )
     )
     message = (
         f"the certificate of {machine.name} expired on {date}: other nodes no longer accept it; "

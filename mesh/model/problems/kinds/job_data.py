@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from mesh.errors import marked
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.fix import Action, Fix, FixRole, advice
 from mesh.model.problems.kind import Words, kind
@@ -63,7 +64,7 @@ def scene_removed(job: JobRef) -> Words:
 def scene_lost(job: JobRef, *, submitter: str) -> Words:
     """The stored scene was damaged or evicted, and no online machine has a copy."""
     sentence = f"its scene was damaged on {submitter} or deleted there to free disk space, and no other online machine has it"
-    again = advice("Submit the same scene again with --update to let it continue")
+    again = advice(marked("Submit the same scene again with --update to let it continue"))
     return _scene_gone(sentence, again, job.cancel().offer("If you no longer have it, cancel the job"))
 
 

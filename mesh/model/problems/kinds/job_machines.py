@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from mesh.errors import marked
 from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Action, Fix, advice
 from mesh.model.problems.kind import Words, kind
@@ -27,8 +28,10 @@ def no_machine(job: JobRef, remedies: tuple[Fix, ...], *, reasons: str) -> Words
 @kind("job-too-large", Outlook.NEVER, Topic.WAITING)
 def too_large(job: JobRef, *, reasons: str, memory_bytes: int, is_measured: bool) -> Words:
     """The job needs more memory than any machine has, online or not. Without `is_measured`, its user asked for that much."""
-    smaller = "submit a scene that needs less" if is_measured else "submit it again with a lower --memory"
-    fixes = (advice(f"Add a machine with more memory, or {smaller}"), job.cancel().offer("Cancel this job"))
+    smaller = (
+        "submit a scene that needs less" if is_measured else marked("submit it again with a lower --memory")
+    )
+    fixes = (advice("Add a machine with more memory, or " + smaller), job.cancel().offer("Cancel this job"))
     return Words(
         "Too large for every machine", f"it needs more memory than its machines have: {reasons}", fixes
     )

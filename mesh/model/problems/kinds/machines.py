@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from mesh.errors import marked
 from mesh.model.ids import NodeId, short
 from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Action, FixRequest, FixRole, advice
@@ -12,7 +13,7 @@ from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject, SubjectKind
 from mesh.model.words import duration, listed, plural, size
 
-_SWITCH_ON = "Check its power and its network, and start its node with `mesh join`"
+_SWITCH_ON = marked("Check its power and its network, and start its node with `mesh join`")
 
 
 def machine_subject(node: NodeId, name: str) -> ProblemSubject:
@@ -166,7 +167,10 @@ def cloned(machine: ProblemSubject, *, addresses: tuple[str, ...]) -> Words:
         "cloned, or the data folder was copied"
     )
     separate = advice(
-        "Stop these nodes. On all but the original, delete `identity` and `identity.key` from the data folder. "
-        "Start the original again. Then run `mesh invite` on an admin's machine, and `mesh join --code` on each copy"
+        marked(
+            "Stop these nodes. On all but the original, delete `identity` and `identity.key` from the data "
+            "folder. Start the original again. Then run `mesh invite` on an admin's machine, and `mesh join "
+            "--code` on each copy"
+        )
     )
     return Words("Cloned", sentence, (separate,))

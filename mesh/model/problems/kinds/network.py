@@ -5,14 +5,18 @@
 
 from __future__ import annotations
 
+from mesh.errors import marked
 from mesh.model.problems.actions import look_at
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject, Topic
 from mesh.model.words import listed
 
-NEW_INVITE = "If its public address has changed, run `mesh invite --internet` on an admin's machine, and join again with the new invite"
-_JOBS_WAIT = " Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone."
+NEW_INVITE = marked(
+    "If its public address has changed, run `mesh invite --internet` on an admin's machine, and join "
+    "again with the new invite"
+)
+_JOBS_WAIT = marked(" Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone.")
 _MAX_NAMED = 8
 
 
@@ -34,7 +38,9 @@ def other_mesh(farm: ProblemSubject, *, own_mesh: str, machine: str, host: str, 
     """This machine is the only member of its mesh, and hears a machine of another. Anybody can send such a beacon."""
     sentence = f"this machine is the only member of {own_mesh}, but {machine} at {host} belongs to another mesh, {mesh}"
     join = advice(
-        "To join that mesh, run `mesh invite` on its admin's machine, and then `mesh leave` and `mesh join --code` here"
+        marked(
+            "To join that mesh, run `mesh invite` on its admin's machine, and then `mesh leave` and `mesh join --code` here"
+        )
     )
     return Words("Another mesh is on this network", sentence, (join,), f"T{sentence[1:]}. {join.text}.")
 

@@ -5,9 +5,9 @@ export class ApiError extends Error {
   /**
    * @param {string} message
    * @param {number} status
-   * @param {Api.MessagePart[]} parts The message in pieces, if it marks advice for a terminal.
+   * @param {Api.MessagePart[]} parts The message in pieces. Adjacent ones with the same `proposal` are one piece of advice.
    */
-  constructor(message, status, parts = [{ text: message, proposal: "", facts: {} }]) {
+  constructor(message, status, parts = [{ text: message, proposal: "", facts: {}, option: "", command: "" }]) {
     super(message);
     this.status = status;
     this.parts = parts;
@@ -18,8 +18,9 @@ export class ApiError extends Error {
    * @param {FormWords} words
    */
   reword(words) {
-    this.parts = this.parts.map((part) => {
+    this.parts = this.parts.map((part, index, all) => {
       const own = Object.hasOwn(words, part.proposal) ? words[part.proposal] : undefined;
+      if (own !== undefined && all[index - 1]?.proposal === part.proposal) return { ...part, text: "" };
       return { ...part, text: typeof own === "function" ? own(part.facts) : (own ?? part.text) };
     });
     this.message = this.parts.map((part) => part.text).join("");
