@@ -147,7 +147,7 @@ def test_each_shell_gets_its_own_script(mesh: Mesh, shell: str, needs: str) -> N
 
 def test_tab_completes_in_a_real_bash(node: FakeService, tmp_path: Path) -> None:
     # Each line is completed with Tab. Ctrl-A then puts `echo` in front of it, which prints the result.
-    lines = ("mesh sho\t bea\t", "mesh submit triangle.gl\t", "mesh show x\t")
+    lines = ("mesh coll\t bea\t", "mesh submit triangle.gl\t", "mesh show x\t")
     keys = 'eval "$(mesh completion bash)"\n' + "".join(f"{line}\x01echo \n" for line in lines)
     program = tmp_path / "mesh"
     program.write_text(f'#!/bin/sh\nexec {shlex.join((sys.executable, "-c", PATIENT_MESH))} "$@"\n')
@@ -163,5 +163,5 @@ def test_tab_completes_in_a_real_bash(node: FakeService, tmp_path: Path) -> None
         start_new_session=True,
         timeout=PATIENCE,
     )
-    assert done.stdout.splitlines() == ["mesh show beach", "mesh submit triangle.gltf", "mesh show x"]
+    assert done.stdout.splitlines() == ["mesh collect beach", "mesh submit triangle.gltf", "mesh show x"]
     assert not Path("owned").exists()

@@ -22,7 +22,7 @@ def test_the_help_does_not_speak_of_image_files_that_are_never_written(mesh, com
     text = mesh(command, "--help").out
     assert "PNGs" not in text
     assert "--exr-bits" not in text
-    assert text.count("JOB|FOLDER") == 1
+    assert text.count("JOB|") == 1
 
 
 def test_a_movie_that_is_shorter_than_the_requested_range_gets_a_warning(mesh, node):

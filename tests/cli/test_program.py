@@ -33,11 +33,12 @@ def test_help_lists_every_command_without_loading_one() -> None:
             "mesh.cli",
             "mesh.cli.app",
             "mesh.cli.shared",
+            "mesh.cli.shared.marked_lines",
             "mesh.cli.shared.misuse",
             "mesh.cli.shared.pipes",
             "mesh.errors",
         ),
-        *("mesh.model", "mesh.model.words"),
+        *("mesh.lazy", "mesh.lazy.dataclasses", "mesh.model", "mesh.model.words"),
         *("mesh.system", "mesh.system.posix", "mesh.system.posix.console"),
     ]
 

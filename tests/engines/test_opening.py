@@ -15,6 +15,7 @@ from mesh.engines.hosting.events import EngineEvent, EngineFailed, EngineProgres
 from mesh.engines.hosting.host import EngineHost
 from mesh.engines.hosting.processor_use import CHECK_SECONDS, ProcessorMeter, ProcessorUse
 from mesh.engines.hosting.starter_client import Starter
+from mesh.engines.hosting.unit_output import OutputSplitter
 from mesh.engines.protocol import (
     Active,
     Compiling,
@@ -70,6 +71,7 @@ class FakeRenderer:
     def __init__(self, _folder: Path, _starter: Starter, memory_limit: int) -> None:
         self.said: list[Message] = []
         self.ended = trio.Event()
+        self.outputs = OutputSplitter()
 
     def say(self, message: Message) -> None:
         self.said.append(message)

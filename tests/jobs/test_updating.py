@@ -172,7 +172,7 @@ def test_a_folder_that_was_uploaded_late_changes_with_a_new_file(home, output):
 def test_a_continued_job_gets_back_its_snapshot_and_its_late_files(home, monkeypatch):
     for name in ("shot.blend", "unsaved.blend", "late.png"):
         Path(name).write_text(name)
-    records, status = Records(home), Mock(job="0" * 64, frames_failed=0)
+    records, status = Records(home), Mock(job="0" * 64, frames_failed=0, problems=())
     inputs = records.inputs([("shot.blend", "shot.blend"), ("", "late.png"), ("", "absent.png")])
     records.save(status.job, JobRecipe("shot", inputs=inputs))
     shot = ShotUpdate(JobRecipe("shot", inputs=inputs[:1]), (), continued=(Continued(status, "1", True),))

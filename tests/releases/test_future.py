@@ -53,7 +53,7 @@ def test_a_farm_of_this_release_and_a_later_one(tmp_path):
 
         # A job that needs the new feature waits for a node that has it, and this release does not guess at its results.
         later = submit(first, b"scene", PARTS, frames=2, category="later")
-        job_once(today, later, lambda job: "a release without the feature feature-60" in job.waiting)
+        job_once(today, later, lambda job: "feature feature-60, which no render machine has" in job.waiting)
         job_once(
             first, later, lambda job: "needs the feature later, which no render machine has" in job.waiting
         )

@@ -23,7 +23,7 @@ def test_a_hold_stops_the_current_frame_only_if_it_interrupts(interrupt):
     assert [stop.attempt for stop in stops] == [render.attempt] * interrupt
     assert not effects_of(bench.finish(render), Render)
     reasons = JobContext(
-        lambda _node: "desk", bench.machine.views.job, hold=lambda _node: "busy until Mon 19:00"
+        lambda _node: "desk", bench.machine.views.job, hold=lambda _node, _whose: "busy until Mon 19:00"
     )
     assert wait_message(reasons, bench.machine.views.job(job)).startswith(
         "desk is busy until Mon 19:00; the job continues"

@@ -39,7 +39,7 @@ def test_a_card_on_which_two_frames_do_not_fit_leaves_the_job_and_no_frame_fails
     assert frames_begun(bench) == [1, 2]
     assert (view_of(bench, job).state, view_of(bench, job).buckets_failed) == (JobState.WAITING, 0)
     assert "1 has a graphics card that is too small for it" in sentence(bench, job)
-    assert sentence(bench, job).endswith(f"mesh retry {short(job)}")
+    assert f"try again with: mesh retry {short(job)};" in sentence(bench, job)
 
     bench.tell(RetryJob(job))
     bench.wait(5)

@@ -75,7 +75,7 @@ def test_who_has_submitted_all_that_others_remember_is_told_so(tmp_path: Path) -
         store = BlockStore(tmp_path / "blocks", 1 << 20)
         with store, RecordStore(tmp_path / "records.sqlite") as records:
             disk = NodeDisk(store, records, fed.append, lambda _sentence: None)
-            views = SimpleNamespace(takes=lambda _manifest: False)
+            views = SimpleNamespace(fits_quota=lambda _manifest: False)
             config = SimpleNamespace(jobs=JobsConfig())
             node = SimpleNamespace(disk=disk, me=ME, feed=fed.append, jobs=views, config=config)
             opening = Opening(
