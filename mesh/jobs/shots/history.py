@@ -122,15 +122,19 @@ class ShotHistory:
     def newer(self, job: str) -> Take | None:
         """The next standing job on the farm. A job that was abandoned last is followed by the newest, which is older."""
         listed = [take for take in self.takes if take.status and not take.is_request]
-        standing = [take for take in listed if take in self.standing] or listed[-1:]
+        standing = self._standing_among(listed) or listed[-1:]
         if not standing or standing[-1].id == job or job not in self._version_of:
             return None
-        return next((take for take in self._after(job) if take in standing), standing[-1])
+        return next(filter(set(standing).__contains__, self._after(job)), standing[-1])
 
     def replacement(self, job: str) -> Take | None:
         """The newest job on the farm, if it comes after this job or request. An earlier one has only the old frames."""
         later = [take for take in self._after(job) if take.status and not take.is_request]
-        return _last([take for take in later if take in self.standing])
+        return _last(self._standing_among(later))
+
+    def _standing_among(self, takes: Iterable[Take]) -> list[Take]:
+        """A script may submit a job for each frame, and delivery asks about every one. So this must not search a tuple."""
+        return list(filter(set(self.standing).__contains__, takes))
 
     def _after(self, job: str) -> Sequence[Take]:
         return next((self.takes[at + 1 :] for at, take in enumerate(self.takes) if take.id == job), ())
