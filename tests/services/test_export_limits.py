@@ -1,7 +1,8 @@
-"""Requests that arrive together cannot pass the limit on running exports."""
+"""Requests that arrive together cannot pass the limit on running exports, or use up the node's threads."""
 
 from __future__ import annotations
 
+import threading
 from contextlib import asynccontextmanager
 from types import SimpleNamespace
 
@@ -9,6 +10,10 @@ import pytest
 import trio
 import trio.testing
 
+from mesh.config.paths import Paths
+from mesh.jobs.shots.facts import ShotAddress, ShotRecords
+from mesh.jobs.shots.history import history_of
+from mesh.services.exports import shot_frames
 from mesh.services.exports.service import MAX_RUNNING, Exports, TooManyExports
 from tests.support.real_nodes import PATIENCE
 
@@ -32,3 +37,27 @@ def test_bakes_count_as_running_while_they_are_planned(tmp_path):
             nursery.cancel_scope.cancel()
 
     trio.run(main)
+
+
+def test_playing_a_shot_on_a_drive_that_hangs_takes_no_thread_from_other_work(tmp_path, monkeypatch):
+    recovered = threading.Event()
+    monkeypatch.setattr(shot_frames, "WholeShot", lambda *_, **__: recovered.wait(PATIENCE))
+
+    async def shot_of_job(_job):
+        return history_of(ShotRecords(ShotAddress("hall", "/drive/hall.####")))
+
+    async def main():
+        frames = shot_frames.ShotFrames(
+            SimpleNamespace(paths=Paths(tmp_path, tmp_path)), None, None, shot_of_job
+        )
+        async with trio.open_nursery() as nursery:
+            for frame in range(50):
+                nursery.start_soon(frames.image, b"job", frame, None)
+            await trio.testing.wait_all_tasks_blocked()
+            assert trio.to_thread.current_default_thread_limiter().borrowed_tokens == 0
+            nursery.cancel_scope.cancel()
+
+    try:
+        trio.run(main)
+    finally:
+        recovered.set()

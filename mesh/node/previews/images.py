@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Callable, Sequence
+from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from contextlib import asynccontextmanager, suppress
 from dataclasses import replace
 from functools import partial
@@ -78,25 +78,26 @@ class FrameImages:
             yield scratch / IMAGE_FILE
 
     async def of_file(
-        self, job: JobId, digest: str, copy: Callable[[Path], Path], options: ImageOptions
+        self, job: JobId, digest: str, copy: Callable[[Path], Awaitable[Path]], options: ImageOptions
     ) -> bytes:
-        """Return a JPEG of an image file, shown as the job's frames are. `copy` blocks, and puts the file into a folder."""
+        """Return a JPEG of an image file, shown as the job's frames are. `copy` puts the file into a folder."""
 
-        def pack_copy(scratch: Path) -> str:
-            file = copy(scratch)
+        def pack_copy(file: Path, scratch: Path) -> str:
             name = f"*{file.suffix.lower()}"
             with (scratch / "0.payload").open("wb") as payload:
                 payload.writelines(pack([File(name, file)]))
             return name
 
         async def make() -> bytes:
-            async with self._decoder.scratch() as scratch, self._decoder.turn:
-                name = await trio.to_thread.run_sync(pack_copy, scratch)
+            async with self._decoder.scratch() as scratch:
+                # The file's drive may hang, so the decoder's turn is taken only afterwards.
+                name = await trio.to_thread.run_sync(pack_copy, await copy(scratch), scratch)
                 own = self._manifest(job).picture
                 order = MakeImage(Picture(own.width, own.height, files=(name,)), (Unit(0, 0, 1),), options)
                 if holds_light(order.picture):
                     order = await self._with_view(order, job, scratch)
-                _checked(await self._decoder.ask(order, scratch, (IMAGE_FILE,)))
+                async with self._decoder.turn:
+                    _checked(await self._decoder.ask(order, scratch, (IMAGE_FILE,)))
                 return _read_jpeg(scratch)
 
         return await self._cache.get((job, digest, options), make)

@@ -7,6 +7,7 @@ from contextlib import aclosing, asynccontextmanager
 from functools import partial
 from itertools import groupby
 from pathlib import Path
+from typing import TypeVar
 
 import trio
 
@@ -17,12 +18,13 @@ from mesh.jobs.shots.copying import files_in_formats
 from mesh.jobs.shots.facts import Take
 from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.shots.movie_source import delivered_picture, picture_ending, private_copy
-from mesh.jobs.shots.whole import WholeShot, partial_jobs
+from mesh.jobs.shots.whole import DeliveredFile, WholeShot, partial_jobs
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
 from mesh.model.previews import IMAGE_EXTENSIONS
 from mesh.node.previews.errors import NoFrameImage
 from mesh.node.runtime import Node
+from mesh.services.delivery.threads import DiskThreads
 from mesh.services.farm import Farm
 from mesh.services.file_chunks import file_chunks
 from mesh.services.movies.submitting import MovieSubmitter
@@ -33,6 +35,8 @@ from mesh.services.projects.service import remove_folder
 from mesh.system import files
 from mesh.system.staging import new_folder
 from mesh.wire.previews import ImageOptions
+
+T = TypeVar("T")
 
 _REUSE_SECONDS = 5.0
 
@@ -49,6 +53,7 @@ class ShotFrames:
     ) -> None:
         self._node, self._farm, self._previews, self._shot_of_job = node, farm, previews, shot_of_job
         self._played: tuple[JobId, float, WholeShot] | None = None
+        self._threads = DiskThreads()
 
     async def archive(
         self, history: ShotHistory, frames: str, formats: Sequence[str], *, may_lack: bool
@@ -57,9 +62,9 @@ class ShotFrames:
         shot = await self._whole(history, frames)
         if job := shot.only_job:
             return await self._previews.archive(_id(job), shot.selection(job, shot.frames), formats)
-        lacking = set(await trio.to_thread.run_sync(shot.lacking, abandon_on_cancel=True))
+        lacking = set(await self._on_drive(history, shot.lacking))
         if lacking and not may_lack:
-            raise shot.incomplete(sorted(lacking))
+            raise await self._on_drive(history, partial(shot.incomplete, sorted(lacking)))
         pattern, present = _pattern(shot, formats), [frame for frame in shot.frames if frame not in lacking]
         for frame in present:
             if formats and frame not in shot.jobs:  # it must fail before the first byte is sent
@@ -76,11 +81,11 @@ class ShotFrames:
         if shot is None or frame in shot.jobs:
             picture = await self._previews.image(_id(shot.jobs[frame]) if shot else job, frame, options)
             return b"".join([chunk async for chunk in picture.chunks])
-        file = await trio.to_thread.run_sync(delivered_picture, shot, frame, abandon_on_cancel=True)
+        file = await self._delivered_picture(shot, frame)
         if file is None or file.path.suffix.lower() not in IMAGE_EXTENSIONS:
             reason = "neither the farm nor the shot's folder has an image of its newest version"
             raise NoFrameImage(frame=frame, name=shot.name, reason=reason)
-        copy = partial(private_copy, shot, file)
+        copy = partial(self._copy, shot, file)
         return await self._previews.images.of_file(job, file.receipt.digest, copy, options)
 
     async def _shot_to_play(self, job: JobId) -> WholeShot | None:
@@ -97,7 +102,7 @@ class ShotFrames:
         shot, submitter = await self._whole(history, request.frames), MovieSubmitter(self._node, self._farm)
         if job := shot.only_job:
             return await submitter.submit(_id(job), request, sounds, shot.selection(job, shot.frames))
-        await trio.to_thread.run_sync(partial(shot.check_complete, is_finished=True), abandon_on_cancel=True)
+        await self._on_drive(history, partial(shot.check_complete, is_finished=True))
         async with self._scratch() as work:
             paths = {frame: await self._picture(shot, frame, work) for frame in shot.frames}
             return await submitter.submit_files(shot, paths, request, sounds)
@@ -105,7 +110,17 @@ class ShotFrames:
     async def _whole(self, history: ShotHistory, frames: str) -> WholeShot:
         rendered = {job: self._farm.job(JobId(bytes.fromhex(job))).done for job in partial_jobs(history)}
         find = partial(WholeShot, history, Records(self._node.paths), rendered, frames, may_name_paths=False)
-        return await trio.to_thread.run_sync(find, abandon_on_cancel=True)
+        return await self._on_drive(history, find)
+
+    async def _on_drive(self, history: ShotHistory, function: Callable[[], T]) -> T:
+        """A page that plays a shot on a drive that hangs would otherwise use up the threads of the whole node."""
+        return await self._threads.run(history.address.place, function)
+
+    async def _delivered_picture(self, shot: WholeShot, frame: int) -> DeliveredFile | None:
+        return await self._on_drive(shot.history, partial(delivered_picture, shot, frame))
+
+    async def _copy(self, shot: WholeShot, file: DeliveredFile, work: Path) -> Path:
+        return await self._on_drive(shot.history, partial(private_copy, shot, file, work))
 
     async def _files(
         self, shot: WholeShot, frames: Sequence[int], pattern: OutputPattern, formats: Sequence[str]
@@ -126,7 +141,7 @@ class ShotFrames:
         async with self._scratch() as work:
             for frame in frames:
                 for file in files_in_formats(shot, frame, endings) if endings else shot.files(frame):
-                    copy = await trio.to_thread.run_sync(private_copy, shot, file, work)
+                    copy = await self._copy(shot, file, work)
                     yield FileStart(file.name_for(pattern.file_name(frame)), copy.stat().st_size)
                     async with aclosing(file_chunks(copy)) as chunks:
                         async for chunk in chunks:
@@ -135,10 +150,10 @@ class ShotFrames:
 
     async def _picture(self, shot: WholeShot, frame: int, work: Path) -> Path:
         """Write the file of a frame that a movie shows into `work`."""
-        if file := await trio.to_thread.run_sync(delivered_picture, shot, frame):
-            return await trio.to_thread.run_sync(private_copy, shot, file, work)
+        if file := await self._delivered_picture(shot, frame):
+            return await self._copy(shot, file, work)
         if frame not in shot.jobs:
-            raise shot.incomplete([frame])
+            raise await self._on_drive(shot.history, partial(shot.incomplete, [frame]))
         ending = picture_ending(shot)
         formats = () if shot.renderer_files else (ending[1:],)
         name, target = _pattern(shot, formats).file_name(frame) + ending, work / f"{frame}{ending}"
