@@ -28,6 +28,7 @@ from mesh.model.look import Look, OcioView
 from mesh.packages.reading.package import read_package
 from mesh.packages.verifying import verify
 from mesh.packages.writing.original import Original
+from tests.integration.test_commands import mesh_command
 from tests.support.gltf_builder import little_room
 from tests.support.manual_pages import page
 from tests.support.real_nodes import wait_for
@@ -215,3 +216,23 @@ def test_an_archive_keeps_the_frame_timeout_and_the_machine_limit(client):
     assert uploaded.notes[0].text.endswith("--frame-timeout 1m30s --max-nodes 2")
     with open_archive(Path("limited.zip")) as archive:
         assert archive.job.features & Feature.JOB_CONTROLS, "0.2.0 would render it without its limits"
+
+
+def test_the_page_packages_and_plays_a_shot_of_several_jobs(client, node):
+    Image.new("RGB", (64, 36), (30, 200, 30)).save("long.png")
+    words = ("long.png", "--engine", "command", "--template", "copy", "--resolution", "64x36", "--update")
+    for frames in ("1-2", "1-5"):
+        done = mesh_command(node.home, "submit", *words, "--frames", frames)
+        assert done.returncode == 0, done.stderr
+    job, user = client.job("long").status.job, WebUser.of(client, "artist")
+    for query, count in (("", 3), ("?shot=1", 5)):
+        export = user.post(f"/v1/packages{query}", {"job": job, "standard": "imf", "fps": "24"}).json
+        client.save_export(export["id"], f"{count}.zip")
+        with ZipFile(f"{count}.zip") as package:
+            texts = b"".join(package.read(name) for name in package.namelist() if name.endswith(".xml"))
+        assert f"<IntrinsicDuration>{count}<".encode() in texts
+
+    client.delete_jobs(*(other.job for other in client.jobs() if other.name == "long" and other.job != job))
+    picture = user.get(f"/v1/jobs/{job}/shot/1/image")
+    assert picture.kind == "ok", picture.body
+    assert Image.open(io.BytesIO(picture.body)).getpixel((5, 5))[1] > 150

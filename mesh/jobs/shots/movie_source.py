@@ -43,18 +43,31 @@ def named_source(
     *,
     scratch: Callable[[], Path],
     overrides: SourceOverrides = NO_OVERRIDES,
+    on_wait: Callable[[str], None] | None = None,
+    look: Look = _NO_LOOK,
+) -> FrameSource:
+    """Like `job_frames`, but a name means the whole shot. The other arguments are those of `shot_source`."""
+    shot = named_frames(client, text, frames)
+    if shot is None:
+        return job_frames(client, text, frames)
+    return shot_source(client, shot, scratch=scratch, overrides=overrides, on_wait=on_wait, look=look)
+
+
+def shot_source(
+    client: ApiClient,
+    shot: WholeShot,
+    *,
+    scratch: Callable[[], Path],
+    overrides: SourceOverrides = NO_OVERRIDES,
     is_private: bool = False,
     on_wait: Callable[[str], None] | None = None,
     look: Look = _NO_LOOK,
 ) -> FrameSource:
-    """Like `job_frames`, but a name means the whole shot. The other arguments are those of `source_of_files`.
+    """The shot's only job, or else its files as `source_of_files` gives them.
 
     A shot of several jobs needs all its frames first. `on_wait` is told about those that still render. Without it they are refused.
     The `look` is not applied here, but it decides which of the built-in renderer's files are read.
     """
-    shot = named_frames(client, text, frames, may_name_paths=not is_private)
-    if shot is None:
-        return job_frames(client, text, frames)
     if job := shot.only_job:
         source = job_frames(client, job.id, shot.selection(job, shot.frames))
         return replace(source, whole=(shot.all_frames[0], shot.all_frames[-1]))

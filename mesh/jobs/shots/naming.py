@@ -105,9 +105,12 @@ def named_shot(client: ApiClient, text: str) -> ShotHistory | None:
         if shots[1:]:  # the records of a project outlast its folder
             shots = [shot for shot in shots if shot.newest and os.path.isdir(shot.newest.folder)] or shots
         return only_shot(shots, may_name_folders=True)
-    if not _is_name_of(composed(text), job):
-        return None
-    return next(iter(shots_of_jobs(_loader(client), [job.job])), None)
+    return shot_of_job(client, job.job) if _is_name_of(composed(text), job) else None
+
+
+def shot_of_job(client: ApiClient, job: str) -> ShotHistory | None:
+    """`job` is a full ID. The job may have left the farm."""
+    return next(iter(shots_of_jobs(_loader(client), [job])), None)
 
 
 def _is_name_of(text: str, job: JobStatus) -> bool:

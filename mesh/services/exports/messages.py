@@ -30,6 +30,8 @@ class ExportTask:
     package: PackageExportRequest | None = None
     sounds: tuple[str, ...] = ()
     """The package's sound file, or its stems. They exist until the first report, like the subtitles in `package`."""
+    is_whole_shot: bool = False
+    """Whether the job in `package` stands for its shot. It may have left the farm."""
     bake: PlanTask | None = None
     frames: tuple[tuple[int, ...], ...] = ()
     """Of each bake job."""

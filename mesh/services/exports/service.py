@@ -76,17 +76,21 @@ class Exports:
 
     async def package(self, source: JobStatus | ShotHistory, request: PackageExportRequest) -> Export:
         if isinstance(source, ShotHistory):
-            takes = source.current.takes if source.current else ()
-            jobs = tuple(take.id for take in reversed(takes) if take.status)
+            assert source.current is not None and source.newest_job is not None, "the shot has had a job"
+            job = source.newest_job.id
+            jobs = tuple(take.id for take in reversed(source.current.takes) if take.status)
         else:
-            jobs, request = (source.job,), replace(request, job=source.job)
+            job, jobs = source.job, (source.job,)
         async with self._projects.tracks(request.sound, request.timed_text) as (sounds, texts):
-            request = replace(request, timed_text=texts)
             self._check_room()
-            name = _zip_name(source.name, f"_{request.standard}")
-            return await self._start(
-                ExportKind.PACKAGE, ExportTask(name, jobs, request, tuple(map(str, sounds)))
+            task = ExportTask(
+                _zip_name(source.name, f"_{request.standard}"),
+                jobs,
+                replace(request, job=job, timed_text=texts),  # the worker could take a name for a path
+                tuple(map(str, sounds)),
+                is_whole_shot=isinstance(source, ShotHistory),
             )
+            return await self._start(ExportKind.PACKAGE, task)
 
     async def bake(self, request: BakeExportRequest, visitor: Visitor | None) -> Export:
         self._check_room()  # before any job is submitted

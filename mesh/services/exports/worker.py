@@ -27,12 +27,15 @@ from mesh.errors import MeshError
 from mesh.jobs.inputs.archives.writing import write_archive
 from mesh.jobs.kinds.bake.results import frame_files
 from mesh.jobs.kinds.movie.looks import unused_look
+from mesh.jobs.kinds.movie.sources import FrameSource, job_frames
 from mesh.jobs.kinds.package.checking import check_package
 from mesh.jobs.kinds.package.making import build_package
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.kinds.package.sounds import SoundSource
 from mesh.jobs.results.ownership import Owners
-from mesh.jobs.shots.movie_source import named_source
+from mesh.jobs.shots.movie_source import shot_source
+from mesh.jobs.shots.naming import shot_of_job
+from mesh.jobs.shots.whole import whole_shot
 from mesh.jobs.spec.parts import check_look
 from mesh.media.settings import parse_rate
 from mesh.media.sound.plans import SoundRequest, SoundSpan
@@ -112,9 +115,7 @@ class _Exporter:
             timed_text=given.timed_text,
         )
         read_subtitles = partial(read_subtitles_in_child, self._environment)
-        find = partial(
-            named_source, scratch=partial(new_folder, self._work), is_private=True, on_wait=self.report
-        )
+        find = self._shot_frames if self._task.is_whole_shot else job_frames
         checked = check_package(request, self._client, self._read_sound, read_subtitles, find_frames=find)
         check_look(unused_look(checked.source, request.look), checked.source.picture.files)
         self.report("Submitting the frames for encoding.", *checked.warnings)
@@ -132,6 +133,14 @@ class _Exporter:
             for file in sorted(entry for entry in folder.iterdir() if not is_litter(entry.name)):
                 zipped.write(file, f"{Path(self._task.name).stem}/{file.name}")
                 system_files.remove(file)
+
+    def _shot_frames(self, client: ApiClient, job: str, frames: str) -> FrameSource:
+        history = shot_of_job(client, job)
+        if history is None or history.current is None:
+            raise self._failure("its shot was deleted")
+        shot = whole_shot(client, history, frames, may_name_paths=False)
+        scratch = partial(new_folder, self._work)
+        return shot_source(client, shot, scratch=scratch, is_private=True, on_wait=self.report)
 
     def _read_sound(
         self, request: SoundRequest, span: SoundSpan, _earlier: Sequence[PlannedSound]
