@@ -6,13 +6,16 @@ import json
 import shlex
 import sys
 from contextlib import closing
+from dataclasses import replace
 from io import BytesIO
 from zipfile import ZipFile
 
 import pytest
 
 from mesh.errors import ExitCode, MeshError
+from mesh.jobs.results.recipes import Records
 from mesh.model.status import JobState
+from mesh.system import paths
 from tests.support.web_requests import WebUser
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
@@ -162,6 +165,39 @@ def test_the_page_reaches_the_shot_through_a_job(film):
     assert user.post(f"/v1/jobs/{job}/movie?shot=1", {"fps": "24"}).kind == "ShotIncomplete"
     assert user.get("/v1/jobs/hall/frames.zip").kind == "ShotIncomplete"
     assert user.get(f"/v1/jobs/{job}/shot/4/image").status >= 400
+
+
+def test_copies_keep_the_spelling_of_files_on_a_system_that_ignores_case(film, monkeypatch):
+    monkeypatch.setattr(paths, "fold_case", str.lower)
+    succeed(film, "delete", update(film, 1, shot="van").job)
+    (film.folder / "out/van/mask.0001.png").rename(film.folder / "out/van/Mask.0001.png")
+    succeed(film, "collect", "van", "-o", film.folder / "copy")
+    assert sorted(file.name for file in film.folder.glob("copy/[!.]*")) == ["Mask.0001.png", "van.0001.png"]
+
+
+def test_a_copy_never_replaces_a_file_that_the_shot_was_made_from(film):
+    job = update(film, 2).job
+    records, plate = Records(film.client(DESK).paths), film.save("plates/hall.0001.png", "original")
+    recipe = records.recipe(job)
+    records.save(job, replace(recipe, scan=recipe.scan | {"originals": [str(plate.resolve())]}))
+    succeed(film, "delete", job)
+    code, output = run(film, DESK, "collect", "hall", "-o", plate.parent, "--overwrite")
+    assert (code != 0, plate.read_bytes()) == (True, b"original"), output
+
+
+@pytest.mark.parametrize("trouble", ["is unplugged", "fails"])
+def test_only_removed_files_shorten_a_shot_of_typed_frames(farm, trouble):
+    with closing(Film(farm, "drive")) as film:
+        update(film, 4, "--frames", "1-4")
+        edit(film, "hall")
+        update(film, 4, "--frames", "1-2")
+        with film.drive.troubled(trouble):
+            code, output, movie = encode(film, "hall")
+        assert (code, movie) == (1, None), output
+
+        film.delete("out/hall/hall.0003.png")
+        film.delete("out/hall/hall.0004.png")
+        assert encode(film, "hall")[::2] == (0, delivered(film))
 
 
 def test_frames_of_different_versions_are_never_joined(film):

@@ -23,6 +23,7 @@ from mesh.jobs.results.outputs import OutputPattern
 from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.results.resaves import Resaves
 from mesh.jobs.shots.facts import Take
+from mesh.jobs.shots.folders import wanted_frames
 from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.model.frames import format_frames
@@ -43,9 +44,10 @@ def plan_recorded(planner: Planner, history: ShotHistory) -> PlannedJob:
     if take.recipe.scan.get("is_copy"):
         raise ShotNotComparable(reason="its scene was an upload, an archive or a checkout")
     planner.drives.wait_for({take.folder, *(os.path.dirname(file.path) for file in take.recipe.inputs)})
-    if missing := Drives(planner.caller.paths).missing([take.folder, take.recipe.inputs[0].path]):
+    drives = Drives(planner.caller.paths)
+    if missing := drives.missing([take.folder, take.recipe.inputs[0].path]):
         raise missing
-    frames = _wanted_frames(history)
+    frames = wanted_frames(history, drives)
     if (spec := recorded_spec(history, frames)) is None:
         return _plan_without_scan(planner, take, take.recipe, frames)
     mistakes = Mistakes()
@@ -96,20 +98,6 @@ def _differs_only_in_frames(part: Mapping[str, Json], whole: Mapping[str, Json])
     return options(part) == options(whole) and all(
         part.get(name) == whole.get(name) for name in (*names, *of_pixels)
     )
-
-
-def _wanted_frames(history: ShotHistory) -> tuple[int, ...]:
-    """Typed frames cannot shorten a shot. It is shorter once the user has removed all files that only older versions have."""
-    current = history.current
-    if history.has_stated_frames or current is None:
-        return history.frames
-    own = {frame for take in current.takes for frame in take.asked_frames}
-    others = (
-        version.held[frame] for frame in set(history.frames) - own if (version := history.holder(frame))
-    )
-    if not own or any(os.path.exists(os.path.join(file.folder, file.name)) for file in others):
-        return history.frames
-    return tuple(sorted(own))
 
 
 def _plan_without_scan(

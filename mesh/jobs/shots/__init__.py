@@ -8,6 +8,7 @@ rows       which job stands for the whole shot in the lists of jobs. It is pure.
 loading    reads the records from the data folder. It touches no output drive.
 
 naming         what a shot's name stands for
+folders        how the shot's files are spelled on the disk, and whether the user has shortened it by removing some
 whole          where each frame of the current version can be had: in a job, or in a file that matches its receipt
 copying        collects the frames that only the delivered files have
 movie_source   a whole shot as the source of a movie or a package

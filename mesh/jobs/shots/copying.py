@@ -12,6 +12,7 @@ from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.client_delivery import claim_names
 from mesh.jobs.results.collection import FrameWritten
+from mesh.jobs.results.destination import check_spares_originals
 from mesh.jobs.results.outputs import OutputExists, OutputPattern, disk_error, work_folder
 from mesh.jobs.results.receipts import look_key, real_file
 from mesh.jobs.results.recipes import Records
@@ -45,7 +46,7 @@ def files_in_formats(shot: WholeShot, frame: int, endings: Sequence[str]) -> lis
 
 
 def plan_copies(shot: WholeShot, pattern: OutputPattern, look: Look, existing: Existing) -> Copies:
-    """Cover the frames that only the delivered files have. Raises OnlyFilesRemain and OutputExists."""
+    """Cover the frames that only the delivered files have. Raises OnlyFilesRemain, OutputExists and ReplacesInput."""
     copies: Copies = {}
     for frame in shot.frames:
         if frame in shot.jobs or not shot.files(frame):
@@ -58,6 +59,7 @@ def plan_copies(shot: WholeShot, pattern: OutputPattern, look: Look, existing: E
         if existing is Existing.REFUSE and (there := [path for _, path in targets if path.exists()]):
             raise OutputExists(names=there[0].name, folder=there[0].parent)
         copies[frame] = targets
+    check_spares_originals(shot.newest.recipe, pattern, list(copies))
     return copies
 
 

@@ -14,10 +14,12 @@ from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.errors import ExitCode, MeshError
 from mesh.jobs.results.collection import select_frames
+from mesh.jobs.results.drives import Drives
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import FileReceipt, is_below
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.shots.facts import Take, frames_in
+from mesh.jobs.shots.folders import FileSpellings, wanted_frames
 from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.shots.naming import named_shot
 from mesh.model.frames import format_frames, frames_in_words
@@ -48,9 +50,8 @@ class DeliveredFile(NamedTuple):
     def name_for(self, base: str) -> str:
         """Its path in a folder whose frame has this name. A pass with a name of its own keeps it."""
         folder, slash, name = self.name.rpartition("/")
-        return (
-            folder + slash + base + name.removeprefix(self.base) if name.startswith(self.base) else self.name
-        )
+        is_named_after_frame = name_key(name[: len(self.base)]) == name_key(self.base)
+        return folder + slash + base + name[len(self.base) :] if is_named_after_frame else self.name
 
     def copy_to(self, target: Path) -> bool:
         """Return whether the copy matches the receipt, because the file may have changed since it was checked. Raises OSError."""
@@ -84,7 +85,7 @@ class WholeShot:
         self._files: dict[int, tuple[DeliveredFile, ...]] = {}
         self.needs_light = False
         """Whether a movie applies a view of its own, so that the built-in renderer's PNG files are of no use."""
-        self.all_frames = stated or self._frames_still_wanted()
+        self.all_frames = stated or wanted_frames(history, Drives(records.paths))
         self.frames = select_frames(self.name, self.all_frames, chosen) if chosen else self.all_frames
         self.jobs = self._jobs_by_frame(rendered)
         """For each frame, the newest job on the farm that has rendered it or is going to."""
@@ -93,21 +94,6 @@ class WholeShot:
             frame for frame, job in self.jobs.items() if frame not in done.get(job.id, (frame,))
         ]
         """The frames that their jobs have yet to render."""
-
-    def _frames_still_wanted(self) -> Sequence[int]:
-        """Typed frames never shorten a shot, so the user does that by removing the files of an older version."""
-        history = self.history
-        if history.has_stated_frames:
-            return history.frames
-        asked = {frame for take in self.version.takes for frame in take.asked_frames}.union(self.version.held)
-        return [
-            frame for frame in history.frames if frame in asked or self._has_older_file(frame)
-        ] or history.frames
-
-    def _has_older_file(self, frame: int) -> bool:
-        holder = self.history.holder(frame)
-        file = holder.held.get(frame) if holder else None
-        return file is not None and os.path.exists(os.path.join(file.folder, file.name))
 
     def _jobs_by_frame(self, rendered: Mapping[str, str]) -> dict[int, Take]:
         jobs: dict[int, Take] = {}
@@ -168,7 +154,7 @@ class WholeShot:
     @cached_property
     def _written(self) -> dict[int, list[DeliveredFile]]:
         takes, receipts = {take.id: take for take in self.version.takes}, self._records.receipts
-        held, found = self.version.held, defaultdict(list)
+        held, found, spellings = self.version.held, defaultdict(list), FileSpellings()
         for folder in {file.folder for file in held.values()}:
             for key in sorted(filter(is_below, receipts.names(folder))):
                 receipt, _ = receipts.last_writers(folder, key) or (None, "")
@@ -176,7 +162,7 @@ class WholeShot:
                     continue
                 if receipt.frame in held and held[receipt.frame].folder == folder:
                     base = OutputPattern(Path(), takes[receipt.job].stem, ()).file_name(receipt.frame)
-                    name = key.replace(name_key(base), base, 1)
+                    name = spellings.of(folder, key)
                     found[receipt.frame].append(DeliveredFile(Path(folder, name), receipt, name, base))
         return found
 
@@ -260,14 +246,12 @@ def whole_shot(
     )
 
 
-def named_frames(
-    client: ApiClient, text: str, chosen: str = "", *, may_name_paths: bool = True
-) -> WholeShot | None:
+def named_frames(client: ApiClient, text: str, chosen: str = "") -> WholeShot | None:
     """The frames that a word names. None if it stands for one job or request. Raises as `named_shot` and `WholeShot` do."""
     history = named_shot(client, text)
     if history is None or history.current is None or _awaits_update(client, text, history):
         return None
-    return whole_shot(client, history, chosen, may_name_paths=may_name_paths)
+    return whole_shot(client, history, chosen)
 
 
 def _awaits_update(client: ApiClient, text: str, history: ShotHistory) -> bool:
