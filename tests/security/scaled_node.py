@@ -20,6 +20,6 @@ if __name__ == "__main__":
     with (
         patch.object(factory, "KEYRING", KeyringConfig(use_after=0.3, forget_after=0.3, repeat_after=1.1)),
         patch.object(sched_config, "SchedConfig", partial(SchedConfig, submitter_bytes=1 << 20)),
-        patch.object(Roster, "_tell", return_value=[]),
+        patch.object(Roster, "_forward", return_value=[]),
     ):
         main()
