@@ -79,8 +79,6 @@ EXCEPTIONS = {
     # Released interfaces pass a problem and its remedy as one text: `from_error`, and an engine's `problems`.
     "model/doctor.py": 1,
     "node/doctor/local.py": 1,
-    # It drops the word that joins a fix to the one before it.
-    "cli/submitting/outcomes.py": 1,
 }
 
 

@@ -297,7 +297,7 @@ def _step(fix: Fix) -> NextStep:
         return NextStep(fix.text, "")
     if len(fix.arguments) == 2 and (name := fix.arguments[0]) in _FOR_MANY_JOBS:
         return NextStep(f"To {name}", command_line((name,)), fix.arguments[1], fix.where)
-    text = fix.text.removeprefix("Or ")
+    text = fix.purpose or fix.text
     return NextStep(f"To {text[:1].lower()}{text[1:]}", fix.command, where=fix.where)
 
 

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import field
+from dataclasses import field, replace
 from enum import StrEnum
 from typing import Any
 
@@ -61,8 +61,10 @@ class Fix:
     """Null if no button can run it, or if this node may not."""
     parts: tuple[MessagePart, ...] = ()
     """For advice, `text` in pieces. It is left out if that names no option or command."""
+    purpose: str = ""
+    """If `text` offers an alternative to the fix before it, the same words for a view that shows it alone."""
 
-    OMITTED_IF_EMPTY = ("parts",)
+    OMITTED_IF_EMPTY = ("parts", "purpose")
 
     @property
     def sentence(self) -> str:
@@ -117,6 +119,10 @@ class Action:
             asks=self.asks,
             request=None if self.where else self.request,
         )
+
+    def offer_instead(self, purpose: str) -> Fix:
+        """Like `offer`, for an alternative to the fix before it. `purpose` starts in lower case."""
+        return replace(self.offer(f"Or {purpose}"), purpose=purpose)
 
     @property
     def placed_command(self) -> str:

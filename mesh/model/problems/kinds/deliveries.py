@@ -43,9 +43,9 @@ def drive_absent(job: JobRef, *, mount: str, folder: str, is_package: bool) -> W
 def _give_up(job: JobRef, is_package: bool) -> tuple[Fix, str]:
     """Return the fix that abandons the destination, and its words in a message. A package cannot move to another."""
     if is_package:
-        fix = delete(job).offer("Or give it up")
+        fix = delete(job).offer_instead("give it up")
         return fix, f"This node keeps trying, until you run: {fix.command}"
-    fix = deliver_elsewhere(job).offer("Or use another folder")
+    fix = deliver_elsewhere(job).offer_instead("use another folder")
     return fix, f"This node keeps trying; to use another folder, run: {fix.command}"
 
 
@@ -53,7 +53,7 @@ def _give_up(job: JobRef, is_package: bool) -> tuple[Fix, str]:
 def other_drive(job: JobRef, *, mount: str, folder: str) -> Words:
     """Another drive is mounted in place of the one that holds the destination."""
     sentence = f"{folder} belongs on another drive than the one that is now at {mount}"
-    accept = accept_drive(mount).offer("Or use the drive that is there now")
+    accept = accept_drive(mount).offer_instead("use the drive that is there now")
     message = f"{sentence}. Mount that drive. To use this one instead, run: {accept.command}"
     return Words(f"Wrong drive at {mount}", sentence, (advice("Mount its own drive"), accept), message)
 

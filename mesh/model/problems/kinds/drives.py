@@ -26,7 +26,7 @@ def absent(drive: ProblemSubject) -> Words:
 @kind("drive-swapped", Outlook.NEEDS_PERSON)
 def swapped(drive: ProblemSubject) -> Words:
     """Another drive is mounted in place of one that jobs wait for."""
-    fixes = (advice("Mount that drive"), accept_drive(drive.id).offer("Or use this one instead"))
+    fixes = (advice("Mount that drive"), accept_drive(drive.id).offer_instead("use this one instead"))
     return Words(
         f"Wrong drive at {drive.name}", "jobs wait for another drive than the one that is here now", fixes
     )

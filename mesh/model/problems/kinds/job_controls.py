@@ -50,7 +50,7 @@ def frames_limited(job: JobRef, *, limit: str) -> Words:
 @kind("job-scouts-limited", Outlook.NEEDS_PERSON, Topic.WAITING)
 def scouts_limited(job: JobRef, *, limit: str) -> Words:
     """The job is limited to some of its frames, which leave out scout frames."""
-    fixes = (job.lift("frames").offer("Allow them"), job.lift("scout").offer("Or skip the review"))
+    fixes = (job.lift("frames").offer("Allow them"), job.lift("scout").offer_instead("skip the review"))
     sentence = f"its remaining scout frames are outside the allowed frames {limit}"
     return Words("Scout frames are outside the limit", sentence, fixes)
 

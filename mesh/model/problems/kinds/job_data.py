@@ -57,7 +57,7 @@ def scene_removed(job: JobRef) -> Words:
     """The only machine that had the scene was removed from the farm."""
     sentence = "no online machine has its scene, and the one that submitted it was removed"
     again = advice("Submit the same scene again to let both jobs continue")
-    return _scene_gone(sentence, again, job.cancel().offer("Or cancel this one"))
+    return _scene_gone(sentence, again, job.cancel().offer_instead("cancel this one"))
 
 
 @kind("job-scene-lost", Outlook.NEEDS_PERSON, Topic.WAITING)
@@ -83,7 +83,7 @@ def frames_on_removed_machines(job: JobRef, *, count: int) -> Words:
 @kind("job-frames-offline", Outlook.NEEDS_PERSON, Topic.WAITING)
 def frames_offline(job: JobRef, *, count: int, machines: str, away_seconds: float) -> Words:
     """Finished frames are only on machines that are off, and are not rendered again unless somebody asks for it."""
-    fixes = (_start(machines), _retry(job).offer(f"Or render {_those(count)} again"))
+    fixes = (_start(machines), _retry(job).offer_instead(f"render {_those(count)} again"))
     return Words(_offline(count, machines), _only_on(count, machines, away_seconds), fixes)
 
 

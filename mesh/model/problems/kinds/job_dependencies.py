@@ -39,7 +39,7 @@ def after_blocked(job: JobRef, *, before: JobRef, cause: Problem | None) -> Word
 
 def _held_up(job: JobRef, before: JobRef, cause: Problem | None) -> Words:
     words = _after_waiting(f"Held up by {before.name}", before, cause)
-    anyway = job.lift("after").offer("Or start this job anyway") if words.fixes else start_anyway(job)
+    anyway = job.lift("after").offer_instead("start this job anyway") if words.fixes else start_anyway(job)
     return replace(words, fixes=(*words.fixes, anyway))
 
 
@@ -56,7 +56,10 @@ def after_failed(job: JobRef, *, before: JobRef, failed: int) -> Words:
     """The job starts after another, in which frames have failed."""
     frames = "a frame" if failed == 1 else f"{failed} frames"
     sentence = f"it starts after {before.label}, of which {frames} failed"
-    retry, anyway = before.retry().offer("Try again"), job.lift("after").offer("Or start this job anyway")
+    retry, anyway = (
+        before.retry().offer("Try again"),
+        job.lift("after").offer_instead("start this job anyway"),
+    )
     return Words(f"Waits for failed job {before.name}", sentence, (retry, anyway))
 
 
@@ -116,7 +119,10 @@ def input_mixed(job: JobRef, *, source: JobRef) -> Words:
 def input_unknown(job: JobRef, *, source: JobRef) -> Words:
     """The job reads the frames of another, which this machine does not know."""
     sentence = f"it needs the frames of job {source.short}, which this machine does not know"
-    fixes = (advice("Start the machine that submitted that job"), job.cancel().offer("Or cancel this job"))
+    fixes = (
+        advice("Start the machine that submitted that job"),
+        job.cancel().offer_instead("cancel this job"),
+    )
     return Words("Needs the frames of an unknown job", sentence, fixes)
 
 

@@ -115,7 +115,7 @@ def disks_full_uncollected(
     job: JobRef, deliver: Action, *, machines: str, count: int, submitter: str
 ) -> Words:
     """The machines' disks are full, and no machine writes the job's finished frames to a folder."""
-    fixes = (advice("Free some there"), deliver.offer(f"Or have {submitter} write the finished frames"))
+    fixes = (advice("Free some there"), deliver.offer_instead(f"have {submitter} write the finished frames"))
     return Words(f"No disk space on {machines}", _no_space(machines, count), fixes)
 
 

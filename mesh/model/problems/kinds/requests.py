@@ -53,7 +53,7 @@ def cannot_start(job: JobRef, *, reason: str) -> Words:
 @kind("request-job-file", Outlook.NEEDS_PERSON, Topic.WAITING)
 def job_file(job: JobRef, *, reason: str) -> Words:
     """A shot of a watched job file waits until that file is saved again or put back."""
-    fixes = (advice("Save the job file again"), delete(job).offer("Or delete this job"))
+    fixes = (advice("Save the job file again"), delete(job).offer_instead("delete this job"))
     return Words("Its job file must be saved again", reason, fixes, reason)
 
 
@@ -65,7 +65,7 @@ def refused(job: JobRef, *, reason: str) -> Words:
 
 
 def _repair_or_cancel(job: JobRef) -> tuple[Fix, ...]:
-    return advice("Fix that, and it starts by itself"), job.cancel().offer("Or cancel it")
+    return advice("Fix that, and it starts by itself"), job.cancel().offer_instead("cancel it")
 
 
 @kind("request-after-paused", Outlook.NEEDS_PERSON, Topic.WAITING, is_routine=True)
@@ -120,7 +120,7 @@ def drive_absent(job: JobRef, *, mount: str) -> Words:
 def other_drive(job: JobRef, *, mount: str) -> Words:
     """Another drive is mounted in place of the one that the request needs."""
     sentence = f"it starts when its drive is back at {mount}, where another drive is now"
-    accept = accept_drive(mount).offer("Or use the drive that is there now")
+    accept = accept_drive(mount).offer_instead("use the drive that is there now")
     message = f"{sentence}. To use that one instead, run: {accept.command}"
     return Words(f"Wrong drive at {mount}", sentence, (advice("Mount its own drive"), accept), message)
 
