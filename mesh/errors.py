@@ -257,6 +257,12 @@ class SeveralErrors(MeshError):
     def each(self) -> tuple[MeshError, ...]:
         return self._each
 
+    def statement_and_remedy(self) -> tuple[str, str]:
+        statements, remedies = zip(*(error.statement_and_remedy() for error in self._each), strict=True)
+        return ". ".join(text.rstrip(".") for text in statements), " ".join(
+            dict.fromkeys(filter(None, remedies))
+        )
+
 
 class Mistakes:
     """Collects the errors of a request. Put each check in its own `with` block, and call `tell` before acting.

@@ -69,10 +69,9 @@ OTHER_PROGRAMS = {
 }
 """How many expressions of each file read what Blender, git or a library has reported."""
 EXCEPTIONS = {
-    # Prefixes that a protocol defines: the engine contract's, and that of a command's error output.
+    # Prefixes that the engine contract defines.
     "node/live/renderer.py": 1,
     "node/rendering/executor.py": 2,
-    "addon/render_mesh/autostart.py": 1,
     # They shorten a path.
     "jobs/results/freshness.py": 1,
     "services/upload_paths.py": 1,
@@ -271,6 +270,13 @@ def test_the_doctor_does_not_split_a_message_inside_a_path():
         "settings", BadConfig(field="a", where="/St. Ives/mesh.toml", reason="b", hint="Fix it.")
     )
     assert (result.message, result.fix) == ("The setting a in /St. Ives/mesh.toml is wrong: b.", "Fix it.")
+
+
+def test_the_doctor_gives_the_remedies_of_several_errors():
+    errors = [BadConfig(field=name, where="b", reason="c", hint=f"Fix {name}.") for name in "xy"]
+    result = from_error("settings", SeveralErrors(errors))
+    assert result.message == "The setting x in b is wrong: c. The setting y in b is wrong: c."
+    assert result.fix == "Fix x. Fix y."
 
 
 def test_an_upload_is_told_to_pack_a_missing_file_instead_of_restoring_it():

@@ -5,6 +5,7 @@ import json
 import subprocess
 
 from .errands import Errand
+from .program import Output
 
 
 class Autostart:
@@ -27,10 +28,13 @@ class Autostart:
         return self.read() or error
 
     def _run(self, *words):
-        pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
-        process = self._installation.start(["service", *words], encoding="utf-8", errors="replace", **pipes)
-        output, error = process.communicate()
-        return output, error.strip().removeprefix("mesh: ") if process.returncode else ""
+        with Output() as errors:
+            pipes = {"stdin": subprocess.DEVNULL, "stdout": subprocess.PIPE, "stderr": errors.writer}
+            process = self._installation.start(
+                ["service", *words], with_parts=True, encoding="utf-8", errors="replace", **pipes
+            )
+            output, _ = process.communicate()
+            return output, errors.error() if process.returncode else ""
 
 
 class AutostartErrand(Errand):

@@ -105,7 +105,7 @@ class Installation:
 
     def run_module(self, python, module):
         """Run a module of the program in `python`, and return its error message or an empty string. Raises OSError."""
-        with Output() as output:
+        with Output(may_be_older=False) as output:
             process = system.start_detached(
                 [python, "-P", "-m", module],
                 env=self.environment(),
@@ -197,11 +197,11 @@ class BundledInstallation(Installation):
 class Output:
     """Collects the lines that a command prints. It is a file, because a pipe would break when Blender is closed."""
 
-    def __init__(self):
+    def __init__(self, may_be_older=True):
         self.writer, self._reader = system.output_file()
         self._rest = b""
-        self._has_parts = False
-        """Whether the program has printed parts. After 0.5.0, it does so in its first line."""
+        self._may_be_older = may_be_older
+        """Whether the program may be of 0.5.0 or earlier. A later one prints parts in its first line."""
 
     def __enter__(self):
         return self
@@ -220,10 +220,10 @@ class Output:
         messages = []
         for line in self.fresh():
             if line.startswith(_TOKEN):
-                self._has_parts = True
+                self._may_be_older = False
                 messages.append(Message(json.loads(line.removeprefix(_TOKEN))))
             else:
-                messages.append(line if self._has_parts else older_nodes.message(line))
+                messages.append(older_nodes.message(line) if self._may_be_older else line)
         return [text for text in messages if text]
 
     def error(self):
