@@ -33,6 +33,10 @@ class FilmPlace:
     has_own_frames: bool = True
     """False if `--frames` on the command line has replaced the entry's frames."""
 
+    def is_in_same_file(self, other: FilmPlace) -> bool:
+        """Whether both are places in one save of one job file."""
+        return (self.file, self.digest) == (other.file, other.digest)
+
 
 @dataclass(frozen=True, slots=True)
 class ShotRow:

@@ -280,6 +280,27 @@ def test_a_film_names_all_its_incomplete_shots(film):
     assert encode(film, job_file(film))[0] == 0
 
 
+def test_the_entries_of_one_shot_state_its_frames_together(film):
+    def states(*what):
+        return [(row["frames"], row["state"]) for row in json.loads(succeed(film, "shots", *what, "--json"))]
+
+    entry = film.job_file([film.shots["hall"]])
+    file = film.save(".film.toml", entry + entry.replace('"1-2"', '"3-4"'))
+    succeed(film, "submit", file, "--update")
+    succeed(film, "submit", file, "--update")  # it records the requests again
+    assert len(delivered(film)) == 4
+    assert encode(film, "hall")[::2] == encode(film, file)[::2] == (0, delivered(film))
+
+    film.delete("out/hall/hall.0001.png")
+    assert ("1-4", "unchecked") in states("hall")
+    assert states(file) == [("1-2", "stale"), ("3-4", "up-to-date")]
+    film.save(".film.toml", f"{file.read_text()}# changed\n")
+    assert set(states(file)) <= set(states("hall"))
+
+    succeed(film, "submit", film.save(".film.toml", entry), "--update")
+    assert encode(film, "hall")[::2] == (0, delivered(film)[:2])
+
+
 def test_shots_of_different_sizes_are_not_joined(film):
     text = job_file(film).read_text().replace("64x40", "32x20", 1)
     file = film.save(".film.toml", text)

@@ -6,9 +6,11 @@ import hashlib
 import json
 import os
 import time
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 from typing import Self
 
@@ -73,11 +75,14 @@ class ShotCheck:
         if name:  # it may read the files of its film's other shots
             films = {film_order(history)[0] for history in histories if history.name == name}
             histories = [history for history in histories if film_order(history)[0] in films]
-        rows: dict[ShotAddress, _Row] = {}
+        entries: dict[ShotAddress, list[_Row]] = {}  # a job file may have several for one shot
         for file, shots in self._with_changed_film(histories).items():
-            rows |= {row[0].address: row for row in self._rows_of_changed_film(file, shots)}
-        others = [shot for shot in histories if shot.address not in rows and not self._is_deleted(shot)]
-        found = self._together([*rows.values(), *map(self._recorded_row, others)])
+            of_film = defaultdict[ShotAddress, list[_Row]](list)
+            for row in self._rows_of_changed_film(file, shots):
+                of_film[row[0].address].append(row)
+            entries |= of_film
+        others = [shot for shot in histories if shot.address not in entries and not self._is_deleted(shot)]
+        found = self._together([*chain.from_iterable(entries.values()), *map(self._recorded_row, others)])
         return self._statuses(row for row in found if name in ("", row[0].name))
 
     # --- job files ------------------------------------------------------------------------------------

@@ -43,6 +43,8 @@ def plan_recorded(planner: Planner, history: ShotHistory) -> PlannedJob:
         raise ShotNotComparable(reason="the files that it was made from are not recorded. Update it once")
     if take.recipe.scan.get("is_copy"):
         raise ShotNotComparable(reason="its scene was an upload, an archive or a checkout")
+    if history.has_several_entries:
+        raise ShotNotComparable(reason="its job file has several entries for it. Give `mesh shots` that file")
     planner.drives.wait_for({take.folder, *(os.path.dirname(file.path) for file in take.recipe.inputs)})
     drives = Drives(planner.caller.paths)
     if missing := drives.missing([take.folder, take.recipe.inputs[0].path]):

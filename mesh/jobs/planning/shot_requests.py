@@ -16,13 +16,14 @@ from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
 from mesh.jobs.results.versions import with_versions
-from mesh.jobs.shots.facts import frames_in
+from mesh.jobs.shots.facts import Take, frames_in
 from mesh.jobs.shots.history import ShotHistory, Version
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import with_absolute_paths
 from mesh.model.frames import format_frames
 from mesh.model.requests import RequestKind
+from mesh.model.shots import FilmPlace
 from mesh.model.status import JobStatus
 from mesh.system.real_paths import real_path
 
@@ -124,7 +125,9 @@ def version_tag(
         return tag
     history = history_of_planned(job, ShotLoader(records, farm_jobs))
     reasons: dict[Version, str] = {}
-    for take in reversed(history.standing):
+    # `farm_jobs` were listed before the job file's earlier entries were submitted, so those do not stand yet.
+    earlier_entries = [take for take in history.takes if _is_earlier_entry(take, job.spec.film)]
+    for take in reversed((*earlier_entries, *history.standing)):
         version = history.version_of(take.id)
         if version and take.recipe and version not in reasons:
             reasons[version] = why_other_version(records, take.recipe, today, job.scene.look_key)
@@ -132,6 +135,11 @@ def version_tag(
                 return version.tag
     reason = update.reason if update and update.is_stale else next(iter(reasons.values()), "")
     return VersionTag(secrets.token_hex(8), history.next_number, reason)
+
+
+def _is_earlier_entry(take: Take, film: FilmPlace | None) -> bool:
+    other = take.request.film if take.request else None
+    return film is not None and other is not None and other.is_in_same_file(film) and other.index < film.index
 
 
 def history_of_planned(job: PlannedJob, loader: ShotLoader) -> ShotHistory:

@@ -99,6 +99,11 @@ class ShotHistory:
         return next(filter(None, places), None)
 
     @property
+    def has_several_entries(self) -> bool:
+        """Whether its job file states it in parts, each with its own frames and perhaps its own options."""
+        return len(_entries(self.standing)) > 1
+
+    @property
     def next_number(self) -> int:
         return 1 + max((version.number or 0 for version in self.versions), default=0)
 
@@ -256,7 +261,7 @@ def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
 
 def _frames(takes: Sequence[Take], files: Iterable[WrittenFile]) -> tuple[tuple[int, ...], bool]:
     """A request for some frames adds them to the shot. Only one that states all frames can remove any."""
-    frames: set[int] = set()
+    frames = {frame for take in _entries(takes) for frame in take.asked_frames}
     unrecorded: set[str] = set()
     has_stated = False
     for take in reversed(takes):
@@ -268,6 +273,14 @@ def _frames(takes: Sequence[Take], files: Iterable[WrittenFile]) -> tuple[tuple[
             break
     frames.update(file.frame for file in files if file.job in unrecorded)
     return tuple(sorted(frames)), has_stated
+
+
+def _entries(takes: Sequence[Take]) -> list[Take]:
+    """If a job file has stated the frames last, the newest take of each entry that it has for the shot."""
+    stated = [(take, take.request.film) for take in takes if take.request and take.request.is_whole]
+    last = stated[-1][1] if stated else None
+    entries = {film.index: take for take, film in stated if film and last and film.is_in_same_file(last)}
+    return list(entries.values())
 
 
 def _files_by_frame(files: Iterable[WrittenFile], takes: Sequence[Take]) -> dict[str, dict[int, WrittenFile]]:
