@@ -217,7 +217,10 @@ class Scenes:
                     self._watch(job)  # only the ledger names the holders other than the submitter
                     core.set_timer((SchedTimer.SCENE, job.id), core.now + _RETRY_SECONDS)
                 continue
-            self.mark_present(job, parts, transfer=min(core.now - job.stored.fetch_began, MAX_SECONDS))
+            # A node with a transfer time appears among the job's machines in the history.
+            has_only_checked = core.me in job.facts.scene_holders and not core.i_can_render(job)
+            seconds = 0.0 if has_only_checked else min(core.now - job.stored.fetch_began, MAX_SECONDS)
+            self.mark_present(job, parts, transfer=seconds)
             self._parts.keep(job)
             self.confirm_copies(job)
             ready.append(job)
