@@ -38,11 +38,11 @@ def test_stalled_jobs_do_not_wait_behind_the_queue_and_cost_a_bounded_time(stall
     assert len(watch._changed) <= 12
 
 
-def is_stalled(monkeypatch, state, *, wait=None, delivery=None, limited=False, full=()):
+def is_stalled(monkeypatch, state, *, wait=None, delivery=None, full=()):
     monkeypatch.setattr(job_watch, "reasons", Mock())
     monkeypatch.setattr(job_watch, "wait_problem", Mock(return_value=wait))
     monkeypatch.setattr(job_watch, "delivery_problem", Mock(return_value=delivery))
-    view = Mock(state=state, unlisted=False, activities=(), waits=Mock(limited=limited, full=full))
+    view = Mock(state=state, unlisted=False, activities=(), waits=Mock(full=full))
     return JobWatch._obstacle(Mock(), view) is not None
 
 
@@ -63,7 +63,7 @@ def test_a_wait_is_a_stall_if_it_was_one_in_release_0_5_0(monkeypatch, wait, exp
 
 @pytest.mark.parametrize("kind", [job_controls.frames_limited, job_controls.scouts_limited])
 def test_a_job_that_is_limited_to_some_frames_is_not_stalled(monkeypatch, kind):
-    assert not is_stalled(monkeypatch, JobState.WAITING, wait=kind(JOB, limit="1"), limited=True)
+    assert not is_stalled(monkeypatch, JobState.WAITING, wait=kind(JOB, limit="1"))
 
 
 @pytest.mark.parametrize(

@@ -19,7 +19,7 @@ from mesh.model.alerts import AlertEvent
 from mesh.model.controls import ScoutStatus
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
-from mesh.model.problems.kinds.job_controls import awaits_review
+from mesh.model.problems.kinds.job_controls import awaits_review, scouts_limited
 from mesh.model.problems.kinds.job_data import frames_offline_for_now
 from mesh.model.problems.kinds.job_dependencies import after_blocked
 from mesh.model.problems.kinds.job_results import frames_failed
@@ -217,8 +217,7 @@ class JobWatch:
 
     def _obstacle(self, view: JobView) -> Problem | None:
         """Return the problem that has stopped the job. A job that a user holds back is not stalled."""
-        is_held_back = view.state in (JobState.PAUSED, JobState.CANCELLED) or view.waits.limited
-        if view.unlisted or view.activities or is_held_back:
+        if view.unlisted or view.activities or view.state in (JobState.PAUSED, JobState.CANCELLED):
             return None
         context = reasons(self._node)
         problems = [wait_problem(context, view)]
@@ -230,9 +229,9 @@ class JobWatch:
 def _is_stall(problem: Problem) -> bool:
     """Scripts rely on the meaning of `job-stalled`, which includes the wait for frames on offline machines.
 
-    A review has an alert of its own, and so has the stalled job that holds up a chain.
+    A review has an alert of its own, and so has the stalled job that holds up a chain. A limit to some frames is the user's choice.
     """
-    if problem.kind in (awaits_review.name, after_blocked.name):
+    if problem.kind in (awaits_review.name, scouts_limited.name, after_blocked.name):
         return False
     return problem.kind == frames_offline_for_now.name or (problem.needs_person and not problem.is_routine)
 
