@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from itertools import chain
 
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.blockers import Blockers
@@ -134,10 +135,12 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
     if core.leaves_to_others(job) and not absent:
         return WaitView(elsewhere=True)
     kept_out, largest_memory = _nodes_kept_out(core, job)
-    obstacles = tuple((cause, len(peers)) for cause, peers in kept_out.items())
+    obstacles = tuple((cause, len(kept_out[cause])) for cause in Obstacle if cause in kept_out)
+    no_renderer = not kept_out and not any(_render_nodes(core))
     if job.facts.complete and absence is not None:
         return WaitView(
             obstacles=obstacles,
+            no_renderer=no_renderer,
             memory=largest_memory,
             away=absence.nodes,
             away_frames=absence.frames,
@@ -147,36 +150,37 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
     lost = _is_scene_unavailable(core, job)
     after, limited = waits_for(core, job), not job.open_work()
     inputs = job.manifest.inputs
-    free = not (job.paused or after or kept_out or lost or limited or inputs)
+    free = not (job.paused or after or kept_out or no_renderer or lost or limited or inputs)
     return WaitView(
         after=after,
         obstacles=obstacles,
-        of_renderers=frozenset(
-            cause for cause, peers in kept_out.items() if any(peer.engines for peer in peers)
-        ),
+        no_renderer=no_renderer,
         scene=lost,
         scene_lost=lost and core.alive(job.submitter),
         memory=largest_memory,
         limited=limited,
         early=job.gate.is_early,
         held=tuple(peer.node for peer in kept_out.get(Obstacle.HELD, ())),
-        full=tuple(peer.node for peer in kept_out.get(Obstacle.FULL, ()) if peer.engines),
+        full=tuple(peer.node for peer in kept_out.get(Obstacle.FULL, ())),
         source=inputs.job if inputs and not is_readable(core, inputs.job) else None,
         source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
         behind=blockers.waiting_behind(job) if free else QueueView(),
     )
 
 
+def _render_nodes(core: Core) -> Iterator[PeerInfo]:
+    """A node that renders nothing is no candidate for any job, so it is never counted as lacking something."""
+    return (info for info in chain((core.myself(),), core.peers.infos()) if info.engines)
+
+
 def _nodes_kept_out(core: Core, job: Job) -> tuple[dict[Obstacle, list[PeerInfo]], int]:
-    """Group the online nodes by what keeps them from the job. There are no groups if any node may render it.
+    """Group the online render nodes by what keeps them from the job. There are no groups if any node may render it.
 
     Also return the largest memory size among the nodes that were found to have too little.
     """
-    counts_itself = core.capacity.slots or not core.peers
-    nodes = [core.myself(), *core.peers.infos()] if counts_itself else core.peers.infos()
     kept_out: dict[Obstacle, list[PeerInfo]] = {}
     largest_memory = 0
-    for info in nodes:
+    for info in _render_nodes(core):
         cause = obstacle(job, info)
         if cause is None:
             return {}, largest_memory

@@ -163,10 +163,9 @@ class WaitView:
     after: tuple[JobId, ...] = ()
     """Jobs that must be done first."""
     obstacles: tuple[tuple[Obstacle, int], ...] = ()
-    """If no online node may take part, how many nodes each obstacle keeps out."""
-    of_renderers: frozenset[Obstacle] = frozenset()
-    """Those of the `obstacles` that keep out a node that renders. A node that only submits counts its peers but not itself,
-    so only these are the same on every node."""
+    """If no online node may take part, how many render nodes each obstacle keeps out."""
+    no_renderer: bool = False
+    """No online node renders at all. There are no `obstacles` then."""
     scene: bool = False
     """No online node has its scene."""
     scene_lost: bool = False
@@ -203,6 +202,11 @@ class WaitView:
     def on_others(self) -> bool:
         """Whether it waits for offline nodes, in which case a user can have it continue without them."""
         return bool(self.away_frames) or self.elsewhere
+
+    @property
+    def is_stranded(self) -> bool:
+        """Whether no online node may take part."""
+        return self.no_renderer or bool(self.obstacles)
 
 
 @dataclass(frozen=True, slots=True)

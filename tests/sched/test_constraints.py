@@ -35,7 +35,6 @@ def desk() -> Bench:
     ("policy", "peer", "expected"),
     [
         (JobPolicy(), FIT, None),
-        (JobPolicy(), replace(FIT, engines=()), Obstacle.ENGINE),
         (JobPolicy(), replace(FIT, engines=(replace(ENGINE, name="other"),)), Obstacle.ENGINE),
         (JobPolicy(), replace(FIT, engines=(LATER,)), Obstacle.BUILD),
         (JobPolicy(), replace(FIT, engines=(LATER, ENGINE)), None),
@@ -242,7 +241,18 @@ def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> 
 
 def test_a_job_on_a_desk_alone_says_that_nobody_renders() -> None:
     bench = desk()
-    assert "1 does not render with the engine" in sentence(bench, bench.submit(manifest()))
+    job = bench.submit(manifest())
+    assert sentence(bench, job).startswith("no online machine can render it: none of them renders;")
+    bench.tell(PeerUp(replace(FIT, engines=())))
+    assert sentence(bench, job).startswith("no online machine can render it: none of them renders;")
+
+
+def test_a_machine_that_renders_nothing_is_not_counted_as_lacking_something() -> None:
+    bench = desk()
+    bench.tell(PeerUp(replace(FIT, node=B, engines=(), tags=())))
+    bench.tell(PeerUp(FIT))
+    job = bench.submit(manifest(), JobPolicy(tags=("big",)))
+    assert sentence(bench, job).startswith("no online machine can render it: 1 lacks the tag big;")
 
 
 def test_a_job_whose_renderer_was_upgraded_says_how_it_is_rendered_anew() -> None:

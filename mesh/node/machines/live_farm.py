@@ -106,4 +106,6 @@ class CoreLiveFarm:
 
 def _explained(obstacles: Mapping[Obstacle, int]) -> str:
     """Return text such as `2 without the renderer; 1 with a full disk`."""
+    if not obstacles:
+        return "none of the online machines renders"
     return "; ".join(f"{count} {_OBSTACLES.get(why, why.value)}" for why, count in obstacles.items())

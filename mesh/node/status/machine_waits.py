@@ -22,6 +22,7 @@ from mesh.node.status.obstacles import (
     lacking_features,
     obstacle_list,
     other_devices,
+    why_stranded,
 )
 from mesh.sched.view_types import JobView, Obstacle
 
@@ -68,12 +69,12 @@ def _holds(context: JobContext, view: JobView) -> str:
 
 def unable_machines(context: JobContext, view: JobView) -> Problem:
     job = context.ref(view)
-    obstacles = view.waits.of_renderers or {obstacle for obstacle, _ in view.waits.obstacles}
+    obstacles = {obstacle for obstacle, _ in view.waits.obstacles}
     if view.policy.site and (sites := _within(view, context.out_of_reach())):
         return kinds.site_unreachable(job, sites=sites)
     if view.on and all(map(context.removed, view.on)):
         return kinds.machines_removed(job)
-    reasons, remedies = obstacle_list(context, view, view.waits.obstacles), best_remedies(context, view)
+    reasons, remedies = why_stranded(context, view), best_remedies(context, view)
     offline = context.offline(view)
     too_small = [node for node, memory in offline.items() if 0 < memory < view.memory]
     if names := sorted(context.node_name(node) for node in offline if node not in too_small):
@@ -97,7 +98,8 @@ def _too_large(context: JobContext, view: JobView, offline: list[NodeId]) -> Pro
     reasons = obstacle_list(context, view, view.waits.obstacles)
     if offline:
         verbs = "is offline and has" if len(offline) == 1 else "are offline and have"
-        reasons = f"{context.subject(offline)} {verbs} less than {gigabytes(view.memory)} GB, {reasons}"
+        too_small = f"{context.subject(offline)} {verbs} less than {gigabytes(view.memory)} GB"
+        reasons = f"{too_small}, {reasons}" if reasons else too_small
     is_measured = view.memory > view.policy.memory_bytes
     return kinds.too_large(
         context.ref(view), reasons=reasons, memory_bytes=view.memory, is_measured=is_measured

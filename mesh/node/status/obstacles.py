@@ -16,6 +16,11 @@ from mesh.node.status.job_context import JobContext
 from mesh.sched.view_types import JobView, Obstacle
 
 
+def why_stranded(context: JobContext, view: JobView) -> str:
+    """Return the text that follows `no online machine can render it:`."""
+    return obstacle_list(context, view, view.waits.obstacles) or "none of them renders"
+
+
 def obstacle_list(context: JobContext, view: JobView, kept_out: Iterable[tuple[Obstacle, int]]) -> str:
     return ", ".join(
         obstacle_words(context, view, obstacle, count, str(count)) for obstacle, count in kept_out

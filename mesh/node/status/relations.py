@@ -119,7 +119,7 @@ def _with_movie(status: JobStatus, view: JobView, views: Views, told: JobContext
             follows_shot = (
                 shot
                 and shot.state not in ENDED
-                and not (segments.waits.obstacles or segments.waits.source_lost)
+                and not (segments.waits.is_stranded or segments.waits.source_lost)
             )
             if state is not JobState.FAILED:
                 problem = None if follows_shot else wait_problem(told, segments)

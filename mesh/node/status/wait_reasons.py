@@ -13,7 +13,7 @@ from mesh.model.status import ENDED, JobState
 from mesh.model.words import listed
 from mesh.node.status import machine_waits
 from mesh.node.status.job_context import JobContext, progress_in_words
-from mesh.node.status.obstacles import best_remedies, obstacle_list
+from mesh.node.status.obstacles import best_remedies, why_stranded
 from mesh.node.status.turns import turn_problem
 from mesh.sched.view_types import JobView
 
@@ -50,7 +50,7 @@ def wait_problem(context: JobContext, view: JobView) -> Problem | None:
             return None
         explain = machine_waits.full_disks if waits.full else machine_waits.held_machines
         return explain(context, view)
-    if waits.obstacles:
+    if waits.is_stranded:
         return machine_waits.unable_machines(context, view)
     return (
         _scene(context, view)
@@ -96,8 +96,8 @@ def _offline_frames(context: JobContext, view: JobView) -> Problem:
     count, machines, away = waits.away_frames, listed(context.members(waits.away)), waits.away_for
     if not machines:
         return job_data.frames_on_removed_machines(job, count=count)
-    if waits.obstacles:
-        remedies, reasons = best_remedies(context, view), obstacle_list(context, view, waits.obstacles)
+    if waits.is_stranded:
+        remedies, reasons = best_remedies(context, view), why_stranded(context, view)
         return job_data.frames_irreplaceable(
             job, remedies, count=count, machines=machines, away_seconds=away, reasons=reasons
         )

@@ -34,7 +34,7 @@ class LiveShare:
     able: Mapping[NodeId, int]
     """The nodes that may render the session, and how many jobs could use each."""
     obstacles: Mapping[Obstacle, int]
-    """Why the others may not."""
+    """Why the other render nodes may not."""
     due: int
     """At least 1, because taking turns at a single node would freeze the view."""
     spare: int
@@ -52,7 +52,7 @@ def live_share(
     everyone = (core.myself(), *(peer for peer in core.peers.infos() if core.is_online(peer.node)))
     nodes = [replace(peer, held=False) if peer.node in lent else peer for peer in everyone]
     as_job = placeholder_job(manifest, policy, core.me, Feature.LIVE)
-    found = {peer.node: obstacle(as_job, peer) for peer in nodes}
+    found = {peer.node: obstacle(as_job, peer) for peer in nodes if peer.engines}
     able = [node for node, reason in found.items() if reason is None]
     demands, wanted = _job_demands(core, nodes)
     demands += [

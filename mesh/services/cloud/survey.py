@@ -104,4 +104,4 @@ def _demand(job: JobView, find: Callable[[JobId], JobView | None] = lambda _job:
     samples = max(1, job.manifest.traits.samples - job.still.samples) if job.still else 0
     machines = usable_machines(job.manifest, frames=frames, samples=samples)
     machines = min(machines, job.controls.max_nodes or machines)
-    return JobDemand(job.job, machines, seconds, is_stranded=bool(job.waits.obstacles))
+    return JobDemand(job.job, machines, seconds, is_stranded=job.waits.is_stranded)

@@ -1,4 +1,4 @@
-"""Every machine gives the same reason why no machine renders a job. Only the fixes and the counts may differ."""
+"""Every machine gives the same reason why no machine renders a job. Only the fixes may differ."""
 
 from mesh.model.problems.kinds import job_data, job_machines
 from tests.problems.lab import until
@@ -29,6 +29,8 @@ def _clients(lab, problem):
 def shows(lab, _machine, problem):
     for client in _clients(lab, problem):
         until(lambda client=client: _has(client, problem), client.problems)
+        if problem.kind == job_machines.no_machine.name:
+            assert problem.sentence in [found.sentence for found in client.problems()]
 
 
 def lacks(lab, _machine, problem):
