@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from itertools import chain
 
+from mesh.model.needs import unmet
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.blockers import Blockers
 from mesh.sched.fairness.ranking import is_readable, waits_for
@@ -137,8 +138,11 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
     kept_out, largest_memory = _nodes_kept_out(core, job)
     obstacles = tuple((cause, len(kept_out[cause])) for cause in Obstacle if cause in kept_out)
     no_renderer = not kept_out and not any(_render_nodes(core))
+    unequipped = (*kept_out.get(Obstacle.ENGINE, ()), *kept_out.get(Obstacle.BUILD, ()))
+    other_builds = _builds_among(unequipped, job)
     if job.facts.complete and absence is not None:
         return WaitView(
+            other_builds=other_builds,
             obstacles=obstacles,
             no_renderer=no_renderer,
             memory=largest_memory,
@@ -155,6 +159,8 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
         after=after,
         obstacles=obstacles,
         no_renderer=no_renderer,
+        unequipped=tuple(peer.node for peer in unequipped),
+        other_builds=other_builds,
         scene=lost,
         scene_lost=lost and core.alive(job.submitter),
         memory=largest_memory,
@@ -166,6 +172,12 @@ def _wait_view(core: Core, job: Job, blockers: Blockers) -> WaitView:
         source_lost=inputs is not None and is_restoring(core.jobs.get(inputs.job)),
         behind=blockers.waiting_behind(job) if free else QueueView(),
     )
+
+
+def _builds_among(peers: Iterable[PeerInfo], job: Job) -> tuple[str, ...]:
+    manifest = job.manifest
+    offered = (engine for peer in peers for engine in peer.engines if engine.name == manifest.engine)
+    return tuple(sorted({engine.build for engine in offered if not unmet(manifest.needs, engine.all_offers)}))
 
 
 def _render_nodes(core: Core) -> Iterator[PeerInfo]:

@@ -166,6 +166,10 @@ class WaitView:
     """If no online node may take part, how many render nodes each obstacle keeps out."""
     no_renderer: bool = False
     """No online node renders at all. There are no `obstacles` then."""
+    unequipped: tuple[NodeId, ...] = ()
+    """Those of the `obstacles` that lack the job's engine or its build."""
+    other_builds: tuple[str, ...] = ()
+    """The builds of the job's engine that those nodes have instead, if they offer what the job needs."""
     scene: bool = False
     """No online node has its scene."""
     scene_lost: bool = False

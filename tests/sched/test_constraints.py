@@ -260,7 +260,7 @@ def test_a_job_whose_renderer_was_upgraded_says_how_it_is_rendered_anew() -> Non
     bench.tell(PeerUp(replace(FIT, engines=(LATER,))))
     job = bench.submit(manifest())
     assert sentence(bench, job).startswith("the renderer has changed since it was submitted")
-    assert sentence(bench, job).endswith(f"render it again with: mesh resubmit {short(job)}")
+    assert sentence(bench, job).endswith(f"mesh resubmit {short(job)}; or restore that version on ada")
     bench.tell(PeerUp(replace(FIT, node=B, engines=())))
     assert sentence(bench, job).startswith("the renderer has changed"), (
         "a peer that only submits does not count"

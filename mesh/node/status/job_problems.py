@@ -14,7 +14,13 @@ from mesh.node.status.undelivered import delivery_problem
 from mesh.node.status.wait_reasons import wait_problem
 from mesh.sched.view_types import JobView
 
-_FOR_WANT_OF_MACHINES = (kinds.no_machine.name, kinds.machines_off.name, kinds.build_gone.name)
+_FOR_WANT_OF_MACHINES = (
+    kinds.no_machine.name,
+    kinds.machines_off.name,
+    kinds.build_gone.name,
+    kinds.template_missing.name,
+    kinds.renderer_missing.name,
+)
 _SOFTWARE = ("install", "switch", "mix")
 
 

@@ -18,6 +18,7 @@ from mesh.model.words import listed
 from mesh.node.status.job_context import MAX_NAMED, JobContext
 from mesh.node.status.obstacles import (
     best_remedies,
+    can_resubmit,
     gigabytes,
     lacking_features,
     obstacle_list,
@@ -82,8 +83,11 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
         return kinds.machines_off(job, remedies, reasons=reasons, machines=machines)
     if view.on and not any(map(context.renders, view.on)):
         return kinds.machines_do_not_render(job, machines=tuple(context.members(view.on)))
-    if obstacles == {Obstacle.BUILD}:
-        return kinds.build_gone(job, build=view.manifest.build)
+    if view.waits.unequipped and obstacles <= {Obstacle.ENGINE, Obstacle.BUILD} and not too_small:
+        if not can_resubmit(view):
+            return _renderer_missing(context, view)
+        if obstacles == {Obstacle.BUILD}:
+            return kinds.build_gone(job, build=view.manifest.build, machines=_any_unequipped(context, view))
     if obstacles == {Obstacle.FEATURES}:
         is_here = view.rerendered or context.removed(view.submitter)
         newer = "this machine" if is_here else context.node_name(view.submitter)
@@ -91,6 +95,21 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
     if obstacles <= {Obstacle.ENGINE, Obstacle.MEMORY} and (too_small or Obstacle.MEMORY in obstacles):
         return _too_large(context, view, too_small)
     return kinds.no_machine(job, remedies, reasons=reasons)
+
+
+def _renderer_missing(context: JobContext, view: JobView) -> Problem:
+    job, manifest, machines = context.ref(view), view.manifest, _any_unequipped(context, view)
+    if manifest.engine == "command":
+        return kinds.template_missing(job, template=manifest.build.partition(" ")[0], machines=machines)
+    return kinds.renderer_missing(job, engine=manifest.engine, build=manifest.build, machines=machines)
+
+
+def _any_unequipped(context: JobContext, view: JobView) -> str:
+    """Name the machines on one of which the job's renderer should be added."""
+    nodes = [node for node in view.waits.unequipped if not view.on or node in view.on]
+    if 0 < len(nodes) <= MAX_NAMED:
+        return " or ".join(sorted(map(context.node_name, nodes)))
+    return "a render machine"
 
 
 def _too_large(context: JobContext, view: JobView, offline: list[NodeId]) -> Problem:

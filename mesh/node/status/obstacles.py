@@ -4,6 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from mesh.engines.contract import NoBuild
+from mesh.engines.options import unpack
+from mesh.engines.registry import engine
+from mesh.errors import MeshError
 from mesh.model.builds import chosen_card, needs_of
 from mesh.model.controls import NO_CONTROLS
 from mesh.model.features import Feature, feature_names
@@ -113,9 +117,24 @@ def best_remedies(context: JobContext, view: JobView) -> tuple[Fix, ...]:
         others = ", ".join(site for site in context.sites() if site != view.policy.site)
         how = f"for an existing site ({others})" if others else "without --site"
         return advice(f"Submit it again {how}"), job.cancel().offer("Cancel this job")
-    if Obstacle.BUILD in kept_out:
+    if can_resubmit(view):
         return (job.resubmit().offer("Start again with the renderer that the machines have now"),)
     return ()
+
+
+def can_resubmit(view: JobView) -> bool:
+    """Whether `mesh resubmit` would find another build. The engine decides that, as it does for the command itself."""
+    manifest, builds = view.manifest, view.waits.other_builds
+    if not builds:
+        return False
+    try:
+        renderer = engine(manifest.engine)
+        renderer.choose(unpack(renderer.options, manifest.options, renderer.name), builds)
+    except NoBuild:
+        return False
+    except MeshError:  # this node lacks the engine or cannot read the options, but the submitter can
+        pass
+    return True
 
 
 def remove_tags(job: JobRef) -> Fix:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import shutil
 import time
+from collections.abc import Callable
 from dataclasses import replace
 from importlib.metadata import EntryPoint
 from pathlib import Path
@@ -110,9 +111,43 @@ def its_machine_is_busy_for_an_hour(lab: Lab) -> Situation:
 @case(kinds.build_gone)
 def its_renderer_is_upgraded(lab: Lab) -> Situation:
     job = lab.submit("--paused")
-    reconfigure(lab, RACK, ("[engines.command.paint]", "[engines.command.paint]\nversion = '2'"))
+    table, upgraded = "[engines.command.paint]", "[engines.command.paint]\nversion = '2'"
+    reconfigure(lab, RACK, (table, upgraded))
     lab.mesh("resume", job)
-    return Situation(job)
+    return Situation(job, otherwise=lambda: reconfigure(lab, RACK, (upgraded, table)))
+
+
+@case(kinds.template_missing)
+def its_template_is_removed_and_another_remains(lab: Lab) -> Situation:
+    job = lab.submit("--paused")
+    restore = _replace_setting(lab, "[engines.command.paint]", "[engines.command.other]")
+    lab.mesh("resume", job)
+    assert lab.run(DESK, "resubmit", job).returncode != 0, "resubmitting would help, so it should be offered"
+    return Situation(job, otherwise=restore)
+
+
+@case(kinds.renderer_missing)
+def its_engine_is_removed(lab: Lab) -> Situation:
+    _give_blender(lab, rack="3.6.1")
+    job = submit_sleeping(lab, "shot", engine="blender", build="3.6.1")
+    restore = _replace_setting(lab, f"[engines.blender]\nrelease = '{lab.folder / RACK}'\n[jobs]", "[jobs]")
+    lab.mesh("resume", job)
+    return Situation(job, otherwise=restore)
+
+
+def _replace_setting(lab: Lab, old: str, new: str) -> Callable[[], None]:
+    """Restart the rack with other settings, and return the function that restarts it with the present ones."""
+    file = lab.farm.nodes[RACK].home / "mesh.toml"
+    before = file.read_text()
+    assert old in before
+
+    def restart_with_text(settings: str) -> None:
+        file.write_text(settings)
+        restart(lab, RACK)
+
+    lab.is_spent = True
+    restart_with_text(before.replace(old, new))
+    return lambda: restart_with_text(before)
 
 
 @case(kinds.needs_newer_release)

@@ -12,6 +12,8 @@ _KINDS = {
         job_machines.machines_held,
         job_machines.machines_drained,
         job_machines.build_gone,
+        job_machines.template_missing,
+        job_machines.renderer_missing,
         job_machines.machines_lack_software,
         job_data.scene_lost,
     )

@@ -79,11 +79,33 @@ def machines_drained(job: JobRef, remedies: tuple[Fix, ...], resume: Action | No
     )
 
 
-@kind("job-build-gone", Outlook.NEVER, Topic.WAITING)
-def build_gone(job: JobRef, *, build: str) -> Words:
+@kind("job-build-gone", Outlook.NEEDS_PERSON, Topic.WAITING)
+def build_gone(job: JobRef, *, build: str, machines: str) -> Words:
     """The machines have another build of the renderer than the one that the job was submitted for."""
     sentence = f"the renderer has changed since it was submitted, and no online machine has {build} any more"
-    return Words("The renderer has changed", sentence, (job.resubmit().offer("Render it again"),))
+    fixes = (job.resubmit().offer("Render it again"), advice(f"Or restore that version on {machines}"))
+    return Words("The renderer has changed", sentence, fixes)
+
+
+@kind("job-template-missing", Outlook.NEEDS_PERSON, Topic.WAITING)
+def template_missing(job: JobRef, *, template: str, machines: str) -> Words:
+    """No online machine offers the job's command template. The job continues when one does."""
+    fixes = (
+        advice(f"Add the template on {machines}, and restart the node there"),
+        look_at("doctor").offer("If it is in mesh.toml already, see why it is not offered"),
+    )
+    sentence = f"no online machine offers the command template {template}"
+    return Words(f"No machine offers {template}", sentence, fixes)
+
+
+@kind("job-renderer-missing", Outlook.NEEDS_PERSON, Topic.WAITING)
+def renderer_missing(job: JobRef, *, engine: str, build: str, machines: str) -> Words:
+    """No online machine has the job's renderer, or another build that could replace it. The job continues when one does."""
+    fixes = (
+        advice(f"Install it on {machines}"),
+        look_at("doctor").offer("If it is installed already, see why it is not offered"),
+    )
+    return Words(f"No machine has {engine} {build}", f"no online machine has {engine} {build}", fixes)
 
 
 @kind("job-needs-newer-release", Outlook.NEEDS_PERSON, Topic.WAITING)
