@@ -30,7 +30,7 @@ class IdentityExposed(MeshError):
 
 class IdentityBroken(MeshError):
     """{path} cannot be used: {reason}. Restore it from a backup, or join the mesh again: run `mesh invite` on an
-    admin's machine, then run `mesh join --code` here and enter the code."""
+    admin's machine, with --role and this machine's role from `mesh nodes`. Then run `mesh join --code` here and enter the code."""
 
     kind = "IdentityBroken"
 
@@ -45,7 +45,8 @@ class AuthorityBroken(MeshError):
 
 class KeyBroken(MeshError):
     """{path}, the key of this node, cannot be used: {reason}. Restore it from a backup, or join the mesh again as a
-    new node: run `mesh invite` on an admin's machine, then run `mesh join --code` here and enter the code."""
+    new node: run `mesh invite` on an admin's machine, with --role and this machine's role from `mesh nodes`.
+    Then run `mesh join --code` here and enter the code."""
 
     kind = "KeyBroken"
 
@@ -61,7 +62,7 @@ class RootKeyBroken(MeshError):
 class IdentityExpired(MeshError):
     """This node's certificate in {path} expired on {when}. During the month before, the node was offline or could
     not reach an admin to renew it. Check this machine's clock. If it is correct, join the mesh again: run `mesh
-    invite` on an admin's machine, then run `mesh join --code` here and enter the code."""
+    invite --role {role}` on an admin's machine, then run `mesh join --code` here and enter the code."""
 
     kind = "IdentityExpired"
 

@@ -243,7 +243,7 @@ def _check_dates(identity: Identity, now: datetime) -> None:
     path, certificate = identity.folder / "node.crt", identity.certificate
     if now > certificate.not_valid_after_utc:
         when = f"{certificate.not_valid_after_utc:%Y-%m-%d}"
-        raise IdentityExpired(path=path, when=when)
+        raise IdentityExpired(path=path, when=when, role=identity.role.value)
     if now < certificate.not_valid_before_utc:
         when = f"{certificate.not_valid_before_utc:%Y-%m-%d %H:%M} UTC"
         raise ClockBehind(path=path, when=when, now=f"{now:%Y-%m-%d %H:%M} UTC")

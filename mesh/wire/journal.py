@@ -145,6 +145,8 @@ class MemberSighting:
     features: Features = 0
     release: Annotated[str, AtMost(24, r"[A-Za-z0-9.+!-]*")] = ""
     system: Annotated[int, Range(0, 255)] = 0
+    certificate_ends: Annotated[int, Range(0, 2**35)] = added(0)
+    """The Unix time at which its certificate expires. Only a goodbye has it, because a running node renews its certificate."""
 
 
 # --- replication --------------------------------------------------------------------------------------

@@ -109,7 +109,7 @@ def test_an_expired_certificate_is_replaced_by_whoever_has_a_new_code(paths: Pat
     joined = admitted(paths, code_of(mesh))
     then = utc_now() - timedelta(days=100)
     joined.with_certificate(mesh.issue(joined.public_key, "ada", joined.role, then), mesh.issuer)
-    with pytest.raises(IdentityExpired, match="run `mesh invite`"):
+    with pytest.raises(IdentityExpired, match=f"run `mesh invite --role {joined.role}`"):
         admitted(paths)
     assert admitted(paths, code_of(mesh)).node_id == joined.node_id
 

@@ -97,7 +97,7 @@ def test_people_are_told_in_the_last_two_weeks_and_afterwards_what_to_do(
     days_left: float, words: str
 ) -> None:
     machine = machine_subject(NodeId(bytes(32)), "render3")
-    sentence = message_of(certificate_problem(machine, ENDS, ENDS - timedelta(days=days_left)))
+    sentence = message_of(certificate_problem(machine, ENDS, ENDS - timedelta(days=days_left), "worker"))
     assert words in sentence if words else not sentence
     assert not sentence or "render3" in sentence
 

@@ -206,7 +206,10 @@ def test_a_certificate_near_its_end_is_reported_until_it_is_renewed(paths):
     identity = found_mesh(paths.identity, "studio", "ada")
     ends = identity.certificate.not_valid_after_utc
     assert fixes(local.check_certificates(identity, utc_now())) == []
-    assert "`mesh invite`" in fixes(local.check_certificates(identity, ends + timedelta(1)))[0]
+    assert (
+        f"`mesh invite --role {identity.role}`"
+        in fixes(local.check_certificates(identity, ends + timedelta(1)))[0]
+    )
     soon = ends - timedelta(3)
     assert "renews it" in fixes(local.check_certificates(identity, soon))[0]
     assert fixes(local.check_certificates(identity.with_certificate(*sign_own(identity, soon)), soon)) == []

@@ -6,7 +6,10 @@ import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
 from datetime import datetime, timedelta
+from unittest.mock import patch
 
+from mesh.identity.certificates import NODE_LIFE, utc_now
+from mesh.node.membership.absences import Absences
 from tests.problems.lab import Lab
 from tests.week.model import RACK
 
@@ -54,6 +57,35 @@ def restart(lab: Lab, machine: str) -> None:
 def kill(lab: Lab, machine: str) -> None:
     lab.stop(machine, kill=True)
     time.sleep(SETTLE_SECONDS)
+
+
+def expire_while_off(lab: Lab, machine: str, *, restarted: tuple[str, ...] = ()) -> Callable[[], None]:
+    """Stop a machine, and return the function that brings it back. The `restarted` ones know it only from the journal.
+
+    Only the check's date moves, because TLS has the real one.
+    """
+    lab.is_spent = True
+    lab.stop(machine)
+    time.sleep(SETTLE_SECONDS)
+    for other in restarted:
+        restart(lab, other)
+    later = utc_now() + NODE_LIFE + timedelta(days=1)
+    ends = Absences.certificate_end
+
+    def only_its_own(absences, member):
+        return ends(absences, member) if member.name == machine else None
+
+    undo = [
+        during(lab, patch("mesh.node.status.machine_problems.utc_now", return_value=later)),
+        during(lab, patch.object(Absences, "certificate_end", only_its_own)),
+    ]
+
+    def bring_back() -> None:
+        for step in undo:
+            step()
+        lab.start(machine)
+
+    return bring_back
 
 
 def closed_link_to_rack(lab: Lab) -> tuple[str, str]:

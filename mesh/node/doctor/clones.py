@@ -10,6 +10,7 @@ import trio
 
 from mesh.config.values import write_endpoint
 from mesh.gossip.events import IdentityClash, Member
+from mesh.identity.roles import Role, from_byte
 from mesh.model.ids import NodeId
 from mesh.model.problems.kinds.machines import cloned, machine_subject
 from mesh.model.problems.problem import Problem
@@ -69,8 +70,9 @@ class CloneWatch:
                 nursery.start_soon(ask, address)
         if copies:
             addresses = tuple(sorted({write_endpoint(member.address), *copies}))
+            role = from_byte(member.warrant[:1]) or Role.WORKER
             self.problems[member.node] = cloned(
-                machine_subject(member.node, member.name), addresses=addresses
+                machine_subject(member.node, member.name), addresses=addresses, role=role.value
             )
         else:
             self.problems.pop(member.node, None)

@@ -67,7 +67,7 @@ def check_machine(
 def check_certificates(identity: Identity, now: datetime) -> Iterator[CheckResult]:
     ends = identity.certificate.not_valid_after_utc
     machine = machines.machine_subject(identity.node_id, identity.node_name)
-    problem = certificate_problem(machine, ends, now)
+    problem = certificate_problem(machine, ends, now, identity.role.value)
     if damaged := damage(identity):
         yield result_of(certificates.keys_damaged(machine, error=damaged.rstrip(".")))
     elif problem and (now > ends or not identity.is_pool_worker):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from contextlib import suppress
 
 from mesh.gossip.events import Member
+from mesh.identity.warrants import expiry_of
 from mesh.journal.events import EntryName
 from mesh.model.ids import NodeId
 from mesh.model.status import NodeState
@@ -34,6 +35,7 @@ def record_sighting(writer: JournalWriter, member: Member) -> None:
             meta.features,
             meta.release,
             meta.system,
+            int(expiry_of(member.warrant).timestamp()) if left else 0,
         )
         body = encode_record(sighting)
         writer.write(JournalEntry(EntryKind.MEMBER.value, member.node, version, unix_ms(), _KEPT_DAYS, body))

@@ -9,9 +9,11 @@ from __future__ import annotations
 import time
 from collections import Counter
 from collections.abc import Callable
+from datetime import UTC, datetime
 
 from mesh.gossip.events import Member
 from mesh.gossip.membership import Membership
+from mesh.identity.warrants import expiry_of
 from mesh.model.ids import Boot, NodeId
 from mesh.model.machines import Hold
 from mesh.model.status import NodeState
@@ -57,6 +59,13 @@ class Absences:
 
     def is_temporary(self, node: NodeId) -> bool:
         return self.gossiped_temporary.get(node, node in self.sightings and self.sightings[node][1].temporary)
+
+    def certificate_end(self, member: Member) -> datetime | None:
+        """Return None for an absent member that was not seen to stop, because it may have renewed its certificate."""
+        if member.warrant:
+            return expiry_of(member.warrant)
+        ends = self.sightings[member.node][1].certificate_ends if member.node in self.sightings else 0
+        return datetime.fromtimestamp(ends, UTC) if ends else None
 
     def everyone(self) -> tuple[Member, ...]:
         """Return the members that gossip knows, followed by the absent ones."""

@@ -32,8 +32,8 @@ _MAX_BYTES = 64 << 20
 
 class RemovedFromMesh(MeshError):
     """{who} removed this machine from the mesh {mesh} on {when}, so other nodes no longer share work with it. The
-    other nodes keep what it has rendered. To join again as a new node, run `mesh invite` on an admin's machine,
-    then run `mesh join --code` here and enter the code."""
+    other nodes keep what it has rendered. To join again as a new node, run `mesh invite --role {role}` on an
+    admin's machine, then run `mesh join --code` here and enter the code."""
 
     kind = "RemovedFromMesh"
     exit_code = ExitCode.NO_MESH
@@ -156,6 +156,7 @@ def check_member(identity: Identity) -> None:
         raise RemovedFromMesh(
             who="An admin" if by is None else f"An admin on {by}",
             mesh=identity.mesh_name,
+            role=identity.role.value,
             when=f"{when:%Y-%m-%d at %H:%M} UTC",
         )
 

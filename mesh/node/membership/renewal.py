@@ -126,16 +126,16 @@ class CertificateRenewer:
     def _warn(self, name: str, ends: datetime) -> None:
         """Warn that the certificate is expiring, without repeating the same warning."""
         machine = machine_subject(self._identity().node_id, name)
-        sentence = message_of(certificate_problem(machine, ends, self._clock()))
+        sentence = message_of(certificate_problem(machine, ends, self._clock(), self._identity().role.value))
         if sentence and sentence != self._warned:
             self._event_log.say("certificate", sentence)
             logger.warning("%s.", sentence)
         self._warned = sentence
 
 
-def certificate_problem(machine: ProblemSubject, ends: datetime, now: datetime) -> Problem | None:
+def certificate_problem(machine: ProblemSubject, ends: datetime, now: datetime, role: str) -> Problem | None:
     if now > ends:
-        return kinds.expired(machine, date=f"{ends:%Y-%m-%d}")
+        return kinds.expired(machine, date=f"{ends:%Y-%m-%d}", role=role)
     if now > ends - renewal.WARN_BEFORE:
         return kinds.expiring(machine, date=f"{ends:%Y-%m-%d}")
     return None

@@ -49,6 +49,8 @@ class JobContext:
     me: NodeId | None = None
     namesake: Callable[[NodeId], NodeId | None] = lambda _removed: None
     """Returns the member that has the name of a removed node."""
+    expired_role: Callable[[NodeId], str] = lambda _node: ""
+    """Returns the role of a member if its certificate has expired."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

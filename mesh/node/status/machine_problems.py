@@ -10,8 +10,7 @@ import trio
 
 from mesh.gossip.events import Member
 from mesh.identity.certificates import utc_now
-from mesh.identity.roles import Right
-from mesh.identity.warrants import expiry_of
+from mesh.identity.roles import Right, Role
 from mesh.model.ids import JobId, NodeId
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.kinds import certificates, machines
@@ -42,12 +41,17 @@ def machine_problems(node: Node, member: Member, newest: Mapping[str, NodeId]) -
         return
     machine = machines.machine_subject(member.node, member.name)
     yield from bans(node, member.node)
-    if problem := key_problem(node, member):
-        yield problem
+    keys = key_problem(node, member)
     if not member.is_online:
-        if problem := _absence(node, member, newest):
+        # Switching it on does not help a machine whose certificate has expired.
+        is_explained = (
+            keys and keys.kind == certificates.expired.name and not _successor(node, member, newest)
+        )
+        if problem := keys if is_explained else _absence(node, member, newest) or keys:
             yield problem
         return
+    if keys:
+        yield keys
     if member.quarantined:
         yield machines.quarantined(machine)
     if member.meta.stage == Stage.FULL:
@@ -83,9 +87,24 @@ def key_problem(node: Node, member: Member) -> Problem | None:
     if member.node == node.me and node.local_member.damage:
         return certificates.keys_damaged(machine, error=node.local_member.damage)
     # A pool's worker renews its short-lived certificate itself.
-    if member.pooled or not member.warrant or member.state not in (NodeState.ALIVE, NodeState.SUSPECT):
+    if member.pooled or (ends := node.absences.certificate_end(member)) is None:
         return None
-    return certificate_problem(machine, expiry_of(member.warrant), utc_now())
+    role = node.trust.role_of(member.node, member.warrant) or Role.WORKER.value
+    if member.state in (NodeState.ALIVE, NodeState.SUSPECT):
+        return certificate_problem(machine, ends, utc_now(), role)
+    # An admin renews its own certificate when it starts, and a cloud machine is not expected back.
+    if utc_now() <= ends or role == Role.ADMIN or member.meta.temporary:
+        return None
+    expired = certificates.expired(machine, date=f"{ends:%Y-%m-%d}", role=role)
+    removal = machines.removal(machine, may_manage=node.identity.may(Right.MANAGE))
+    return replace(expired, fixes=(*expired.fixes, removal.offer("If it is gone for good, remove it")))
+
+
+def expired_role(node: Node, machine: NodeId) -> str:
+    """Return the role of a member whose certificate has expired, and an empty string for any other."""
+    member = node.absences.view(machine)
+    problem = key_problem(node, member) if member else None
+    return str(problem.facts["role"]) if problem and problem.kind == certificates.expired.name else ""
 
 
 def diagnosis_of(node: Node, member: Member) -> Diagnosis | None:

@@ -78,9 +78,8 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
     reasons, remedies = why_stranded(context, view), best_remedies(context, view)
     offline = context.offline(view)
     too_small = [node for node, memory in offline.items() if 0 < memory < view.memory]
-    if names := sorted(context.node_name(node) for node in offline if node not in too_small):
-        machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
-        return kinds.machines_off(job, remedies, reasons=reasons, machines=machines)
+    if suitable := [node for node in offline if node not in too_small]:
+        return _offline_machines(context, view, suitable, reasons)
     if view.on and not any(map(context.renders, view.on)):
         return kinds.machines_do_not_render(job, machines=tuple(context.members(view.on)))
     if view.waits.unequipped and obstacles <= {Obstacle.ENGINE, Obstacle.BUILD} and not too_small:
@@ -110,6 +109,18 @@ def _any_unequipped(context: JobContext, view: JobView) -> str:
     if 0 < len(nodes) <= MAX_NAMED:
         return " or ".join(sorted(map(context.node_name, nodes)))
     return "a render machine"
+
+
+def _offline_machines(context: JobContext, view: JobView, nodes: list[NodeId], reasons: str) -> Problem:
+    job, remedies = context.ref(view), best_remedies(context, view)
+    names = sorted(context.node_name(node) for node in nodes if not context.expired_role(node))
+    if not names:
+        first = min(nodes, key=context.node_name)
+        return kinds.machine_expired(
+            job, remedies, machine=context.node_name(first), role=context.expired_role(first)
+        )
+    machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
+    return kinds.machines_off(job, remedies, reasons=reasons, machines=machines)
 
 
 def _too_large(context: JobContext, view: JobView, offline: list[NodeId]) -> Problem:

@@ -19,6 +19,7 @@ from mesh.engines.sleep import Sleep
 from mesh.model.features import Feature
 from mesh.model.installs import InstallReport, InstallState
 from mesh.model.problems.kinds import job_machines as kinds
+from mesh.node.membership.trust import Trust
 from mesh.node.presence.metadata import NodeMetadata
 from mesh.services.machines.installer import InstallService
 from tests.problems.job_steps import (
@@ -30,7 +31,13 @@ from tests.problems.job_steps import (
     wait_for_problem,
 )
 from tests.problems.lab import Lab
-from tests.problems.machine_steps import SETTLE_SECONDS, closed_link_to_rack, restart, restart_with
+from tests.problems.machine_steps import (
+    SETTLE_SECONDS,
+    closed_link_to_rack,
+    expire_while_off,
+    restart,
+    restart_with,
+)
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
 
@@ -88,6 +95,18 @@ def its_only_machine_is_off(lab: Lab) -> Situation:
     lab.stop(RACK)
     lab.mesh("resume", job)
     return Situation(job, otherwise=lambda: lab.start(RACK))
+
+
+@case(kinds.machine_expired)
+def the_certificate_of_its_only_machine_ends_while_that_is_off(lab: Lab) -> Situation:
+    """The rack is an admin, which would renew its own certificate, so it is presented as a worker."""
+    job = lab.submit("--paused")
+    for_good(lab, patch.object(Trust, "role_of", return_value="worker"))
+    bring_back = expire_while_off(lab, RACK)
+    lab.mesh("resume", job)
+    problem = wait_for_problem(lab, job, kinds.machine_expired.name)
+    assert "`mesh invite --role worker`" in problem.message
+    return Situation(job, otherwise=bring_back)
 
 
 @case(kinds.machines_drained)

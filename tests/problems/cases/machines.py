@@ -26,11 +26,13 @@ from mesh.sched.trust.bans import BanList
 from mesh.wire.effects import MessageReceived
 from mesh.wire.ledger import AuditFact
 from mesh.wire.trust import Conviction, Convictions, Finding
+from tests.problems.job_steps import wait_for_problem
 from tests.problems.lab import Lab
 from tests.problems.machine_steps import (
     SETTLE_SECONDS,
     during,
     edit_settings,
+    expire_while_off,
     id_of,
     kill,
     restart,
@@ -222,6 +224,15 @@ def a_certificate_ends_in_three_days(lab: Lab) -> Situation:
 @case(certificates.expired)
 def a_certificate_has_ended(lab: Lab) -> Situation:
     return _near_the_end_of_a_certificate(lab, -3)
+
+
+@case(certificates.expired)
+def a_certificate_ends_while_its_machine_is_off(lab: Lab) -> Situation:
+    desk = id_of(lab, DESK)
+    bring_back = expire_while_off(lab, DESK, restarted=(RACK,))
+    problem = wait_for_problem(lab, desk, certificates.expired.name, RACK)
+    assert "`mesh invite --role artist`" in problem.fixes[0].text
+    return Situation(desk, seen_on=RACK, otherwise=bring_back)
 
 
 @case(certificates.keys_damaged)

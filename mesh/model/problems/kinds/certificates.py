@@ -6,9 +6,21 @@
 from __future__ import annotations
 
 from mesh.errors import marked
-from mesh.model.problems.fix import advice
+from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject
+
+
+def rejoin(name: str, role: str) -> Fix:
+    """The invite decides the role, also for a machine that is a member already."""
+    return advice(
+        marked(
+            "Run `mesh invite --role {role}` on an admin's machine. Then stop the node on {name} if it runs, "
+            "run `mesh join --code` there and enter the code",
+            name=name,
+            role=role,
+        )
+    )
 
 
 @kind("certificate-expiring", Outlook.NEEDS_PERSON)
@@ -28,21 +40,14 @@ def expiring(machine: ProblemSubject, *, date: str) -> Words:
 
 
 @kind("certificate-expired", Outlook.NEEDS_PERSON)
-def expired(machine: ProblemSubject, *, date: str) -> Words:
+def expired(machine: ProblemSubject, *, date: str, role: str) -> Words:
     """A machine's certificate has ended."""
     sentence = f"its certificate expired on {date}, so other nodes no longer accept it"
-    join = advice(
-        marked(
-            "Run `mesh invite` on an admin's machine. Then stop the node on {name}, run `mesh join --code` "
-            "there and enter the code",
-            name=machine.name,
-        )
-    )
     message = (
         f"the certificate of {machine.name} expired on {date}: other nodes no longer accept it; "
         "stop it and join again with a new invite"
     )
-    return Words("Certificate expired", sentence, (join,), message)
+    return Words("Certificate expired", sentence, (rejoin(machine.name, role),), message)
 
 
 @kind("keys-damaged", Outlook.NEEDS_PERSON)

@@ -9,6 +9,7 @@ from mesh.errors import marked
 from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Action, Fix, advice
 from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.kinds.certificates import rejoin
 from mesh.model.problems.kinds.network import site_checks
 from mesh.model.problems.problem import Outlook, Topic
 from mesh.model.words import listed
@@ -42,6 +43,13 @@ def machines_off(job: JobRef, remedies: tuple[Fix, ...], *, reasons: str, machin
     """Only machines that are off can render the job."""
     sentence = f"no online machine can render it: {reasons}; it continues when {machines} is back"
     return Words(f"Offline: {machines}", sentence, (advice(f"Start {machines}"), *remedies))
+
+
+@kind("job-machine-expired", Outlook.NEEDS_PERSON, Topic.WAITING)
+def machine_expired(job: JobRef, remedies: tuple[Fix, ...], *, machine: str, role: str) -> Words:
+    """Only machines that are off can render the job, and their certificates have expired meanwhile."""
+    sentence = f"no online machine can render it; {machine} could, but its certificate has expired"
+    return Words(f"Certificate expired: {machine}", sentence, (rejoin(machine, role), *remedies))
 
 
 @kind("job-machines-removed", Outlook.NEVER, Topic.WAITING)

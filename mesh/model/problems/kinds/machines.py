@@ -29,7 +29,7 @@ def examine(machine: ProblemSubject) -> Action:
     return look_at("doctor", _short_id(machine))
 
 
-def _remove(machine: ProblemSubject, *, may_manage: bool) -> Action:
+def removal(machine: ProblemSubject, *, may_manage: bool) -> Action:
     confirm = "The removal is permanent. The machine needs a new invite to return."
     return Action(
         "remove",
@@ -56,7 +56,7 @@ def lost(machine: ProblemSubject, remedy: str, *, finding: str) -> Words:
 @kind("machine-not-back", Outlook.NEEDS_PERSON)
 def not_back(machine: ProblemSubject, remedy: str, *, finding: str, may_manage: bool) -> Words:
     """A member has been offline for long or since a power cut, and was not seen to stop in order."""
-    remove = _remove(machine, may_manage=may_manage).offer("If it is gone for good, remove it")
+    remove = removal(machine, may_manage=may_manage).offer("If it is gone for good, remove it")
     sentence = _with_finding("it has not come back", finding)
     return Words("Has not come back", sentence, (advice(remedy or _SWITCH_ON), remove))
 
@@ -68,7 +68,7 @@ def reinstalled(machine: ProblemSubject, *, successor: ProblemSubject, may_manag
         f"it was probably reinstalled: {_short_id(machine)} is offline, and has not been seen since "
         f"{_short_id(successor)} joined with the same name"
     )
-    remove = _remove(machine, may_manage=may_manage).offer("Remove the old entry")
+    remove = removal(machine, may_manage=may_manage).offer("Remove the old entry")
     return Words("Old entry of a reinstalled machine", sentence, (remove,))
 
 
@@ -160,7 +160,7 @@ def clock_wrong(machine: ProblemSubject, remedy: str, *, ahead_seconds: float, r
 
 
 @kind("machine-cloned", Outlook.NEEDS_PERSON)
-def cloned(machine: ProblemSubject, *, addresses: tuple[str, ...]) -> Words:
+def cloned(machine: ProblemSubject, *, addresses: tuple[str, ...], role: str) -> Words:
     """Several machines run with one identity."""
     sentence = (
         f"the machines at {listed(addresses)} run as the same node, and only one of them gets work. Their disk was "
@@ -169,8 +169,9 @@ def cloned(machine: ProblemSubject, *, addresses: tuple[str, ...]) -> Words:
     separate = advice(
         marked(
             "Stop these nodes. On all but the original, delete `identity` and `identity.key` from the data "
-            "folder. Start the original again. Then run `mesh invite` on an admin's machine, and `mesh join "
-            "--code` on each copy"
+            "folder. Start the original again. Then, for each copy, run `mesh invite --role {role}` on an admin's "
+            "machine, and `mesh join --code` on the copy",
+            role=role,
         )
     )
     return Words("Cloned", sentence, (separate,))

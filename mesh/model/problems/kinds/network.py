@@ -14,7 +14,7 @@ from mesh.model.words import listed
 
 NEW_INVITE = marked(
     "If its public address has changed, run `mesh invite --internet` on an admin's machine, and join "
-    "again with the new invite"
+    "again with the new invite. Add --role for a machine that is not a worker"
 )
 _JOBS_WAIT = marked(" Jobs wait until one does; run `mesh retry JOB` to continue a job on this node alone.")
 _MAX_NAMED = 8
