@@ -72,6 +72,17 @@ class Stage(IntEnum):
 
 NO_DISK_SPACE = "no room on its disk"
 """`NodeStatus.preparing` in the stage FULL."""
+DISK_UNWRITABLE = "cannot write to its disk"
+"""`NodeStatus.preparing` in the stage FULL, if lack of space is not the cause."""
+
+
+class WriteRefusal(IntEnum):
+    """Why a disk that is not full refuses a node's writes. It is sent as a number."""
+
+    NONE = 0
+    OTHER = 1
+    READ_ONLY = 2
+    NO_PERMISSION = 3
 
 
 @dataclass(frozen=True, slots=True)

@@ -164,6 +164,8 @@ class Meta:
     """The live sessions that it renders for."""
     system: Byte = added(0)
     """Its operating system (`mesh/model/systems.py`)."""
+    write_refusal: Byte = added(0)
+    """In the stage FULL: a `WriteRefusal`, or a later release's. Nodes without `Feature.PROBLEMS` neither send nor read it."""
 
 
 @dataclass(frozen=True, slots=True)

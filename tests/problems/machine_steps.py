@@ -2,14 +2,17 @@
 
 from __future__ import annotations
 
+import os
 import time
 from collections.abc import Callable
 from contextlib import AbstractContextManager, ExitStack
 from datetime import datetime, timedelta
 from unittest.mock import patch
 
+from mesh.blocks.disk import disk_fault
 from mesh.identity.certificates import NODE_LIFE, utc_now
 from mesh.node.membership.absences import Absences
+from mesh.node.storage.free_space import POLL_SECONDS, FreeSpaceMonitor
 from tests.problems.lab import Lab
 from tests.week.model import RACK
 
@@ -86,6 +89,20 @@ def expire_while_off(lab: Lab, machine: str, *, restarted: tuple[str, ...] = ())
         lab.start(machine)
 
     return bring_back
+
+
+def refuse_writes(lab: Lab, machine: str, code: int) -> Callable[[], None]:
+    """Let the checks of a machine's disks fail with this error number, and return the function that repairs them."""
+    home, look = lab.farm.nodes[machine].home, FreeSpaceMonitor._look
+
+    def refused(monitor, closely):
+        if home in monitor._folders:
+            return disk_fault(home, OSError(code, os.strerror(code)))
+        return look(monitor, closely)
+
+    repair = during(lab, patch.object(FreeSpaceMonitor, "_look", refused))
+    time.sleep(2 * POLL_SECONDS)
+    return repair
 
 
 def closed_link_to_rack(lab: Lab) -> tuple[str, str]:

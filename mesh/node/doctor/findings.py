@@ -17,6 +17,7 @@ _CHECKS = {
     certificates.expired.name: ("certificates", _PROBLEM),
     certificates.keys_damaged.name: ("certificates", _PROBLEM),
     machines.disk_full.name: ("disk", _WARNING),
+    machines.disk_unwritable.name: ("disk", _WARNING),
     machines.disk_low.name: ("disk", _WARNING),
     machines.no_renderer.name: ("engines", _WARNING),
     machines.engine_unusable.name: ("engines", _WARNING),
@@ -44,6 +45,7 @@ _KNOWN_TO_ASKER = (
     machines.banned.name,
     machines.quarantined.name,
     machines.disk_full.name,
+    machines.disk_unwritable.name,
     machines.clock_wrong.name,
 )
 _REPORTED_BY_BOTH = ("certificates", "identity")

@@ -10,7 +10,7 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from mesh.blocks.disk import probe_write_error
+from mesh.blocks.disk import FULL, probe_write_error
 from mesh.config.consent import HOW_TO_AGREE, consent
 from mesh.config.extension import runtime_name
 from mesh.config.paths import Paths
@@ -116,7 +116,11 @@ def check_disks(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
         )
         if refusal := _write_error(space.folder):
             message = f"{space.folder} cannot be written: {refusal}."
-            yield failed("disk", message, f"Free some space and make that folder writable, or {elsewhere}.")
+            if refusal in map(os.strerror, FULL):
+                remedy, kind = "Free some space on that disk", machines.disk_full
+            else:
+                remedy, kind = "Make that folder writable", machines.disk_unwritable
+            yield replace(failed("disk", message, f"{remedy}, or {elsewhere}."), kind=kind.name)
         elif space.is_low:
             fix = f"Free {size(space.min_free - space.free)} on that disk, or {elsewhere}."
             yield replace(warned("disk", f"Only {space}.", fix), kind=machines.disk_low.name)

@@ -22,7 +22,7 @@ _OBSTACLES = {
     Obstacle.BUILD: "with another version of the renderer",
     Obstacle.NEEDS: "without the required device",
     Obstacle.QUARANTINED: "in quarantine",
-    Obstacle.FULL: "with a full disk",
+    Obstacle.FULL: "unable to write to its disk",
     Obstacle.NODES: "not named by --on",
     Obstacle.TAGS: "without the required tags",
     Obstacle.SITE: "at another site",
@@ -105,7 +105,7 @@ class CoreLiveFarm:
 
 
 def _explained(obstacles: Mapping[Obstacle, int]) -> str:
-    """Return text such as `2 without the renderer; 1 with a full disk`."""
+    """Return text such as `2 without the renderer; 1 in quarantine`."""
     if not obstacles:
         return "none of the online machines renders"
     return "; ".join(f"{count} {_OBSTACLES.get(why, why.value)}" for why, count in obstacles.items())

@@ -16,6 +16,7 @@ from mesh.node.presence.metadata import NodeMetadata
 from mesh.node.rendering.engine_discovery import EngineDiscovery
 from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.rendering.installed import Installed
+from mesh.node.storage.free_space import write_refusal
 from mesh.node.storage.stores import Stores
 from mesh.orders.events import HoldChanged
 from mesh.sites.events import ReachChanged
@@ -99,13 +100,15 @@ class Announcer:
         in_office = bool(membership.relayed_groups())
         root_key = has_root_key(self._credentials.identity.folder)
         round_trip = self._core.reach.round_trip
-        before = self._presence.transfer, self._presence.relay_traffic
+        before = self._presence.transfer, self._presence.relay_traffic, self._presence.write_refusal
+        self._presence.write_refusal = write_refusal(self._stores.room.fault)
         self._presence.relay_traffic = self._relay_traffic() if in_office else 0
         self._presence.transfer = self._stores.disk.transfers.current(self._core.fetcher.progress())
         changed = self._presence.refresh(
             mine, self._stage(busy=bool(mine)), round_trip, in_office=in_office, root_key=root_key
         )
-        if changed or (self._presence.transfer, self._presence.relay_traffic) != before:
+        after = self._presence.transfer, self._presence.relay_traffic, self._presence.write_refusal
+        if changed or after != before:
             self._tell_others()
             self._revision.bump()
 

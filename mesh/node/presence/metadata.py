@@ -16,7 +16,7 @@ from mesh.live.events import LivePresence
 from mesh.model.features import SUPPORTED
 from mesh.model.machines import Hold
 from mesh.model.sites import NEVER
-from mesh.model.status import Stage
+from mesh.model.status import Stage, WriteRefusal
 from mesh.model.systems import system_number
 from mesh.node.presence.relay_fitness import RelayFitness
 from mesh.node.rendering.installed import Installed
@@ -41,6 +41,7 @@ class NodeMetadata:
         self.live = LivePresence()
         self.transfer: Transfer | None = None
         self.relay_traffic = 0
+        self.write_refusal = WriteRefusal.NONE
         self._fitness = RelayFitness(config.site.relay)
         self._reach = ReachChanged(config.site.path, NOWHERE, ())
         self._confined = replace(sandbox.confinement(), wrapped=sandbox.can_wrap()).to_byte()
@@ -165,4 +166,5 @@ class NodeMetadata:
             live=self.live.sessions,
             lent_to=self.live.lent_to,
             system=system_number(locations.SYSTEM),
+            write_refusal=self.write_refusal.value,
         )

@@ -175,5 +175,9 @@ class Fixes:
 
     def _advice(self) -> Iterator[Fix]:
         for obstacle, text in _ADVICE.items():
-            if nodes := self._nodes(obstacle):
+            nodes = self._nodes(obstacle)
+            if obstacle is Obstacle.FULL and (unwritable := list(filter(self.reasons.unwritable, nodes))):
+                yield advice(f"Make the node's folders on {self.reasons.subject(unwritable)} writable again")
+                nodes = [node for node in nodes if node not in unwritable]
+            if nodes:
                 yield advice(marked(text, who=self.reasons.subject(nodes)))

@@ -51,6 +51,8 @@ class JobContext:
     """Returns the member that has the name of a removed node."""
     expired_role: Callable[[NodeId], str] = lambda _node: ""
     """Returns the role of a member if its certificate has expired."""
+    unwritable: Callable[[NodeId], str] = lambda _node: ""
+    """Returns why a machine cannot write to a disk that is not full."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

@@ -30,6 +30,11 @@ def job_machines(
             continue
         equipment = _equipment(view, group)
         for node in group.nodes:
+            if group.obstacle is Obstacle.FULL and (cause := reasons.unwritable(node)):
+                alike.setdefault((group.obstacle, f"a disk that cannot be written ({cause})"), []).append(
+                    node
+                )
+                continue
             is_unknown = equipment == _NO_BLENDER and _is_exploring(advisor, node)
             alike.setdefault(
                 (group.obstacle, "not finished looking for Blender" if is_unknown else equipment), []

@@ -15,7 +15,7 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.kinds import certificates, machines
 from mesh.model.problems.problem import Problem
-from mesh.model.status import NodeState, Stage
+from mesh.model.status import NodeState, Stage, WriteRefusal
 from mesh.node.membership.renewal import certificate_problem
 from mesh.node.monitoring.event_messages import describe
 from mesh.node.runtime import Node
@@ -27,6 +27,7 @@ from mesh.sites.diagnosis import Diagnosis, diagnose
 
 _DEATH_NEWS_MS = 120_000
 """Gossip's last news of a member is that of its death, which comes up to this long after it has stopped."""
+_REFUSALS: dict[int, str] = {WriteRefusal.READ_ONLY: "read-only", WriteRefusal.NO_PERMISSION: "no permission"}
 
 
 def newest_by_name(standing: RosterState) -> dict[str, NodeId]:
@@ -54,8 +55,18 @@ def machine_problems(node: Node, member: Member, newest: Mapping[str, NodeId]) -
         yield keys
     if member.quarantined:
         yield machines.quarantined(machine)
-    if member.meta.stage == Stage.FULL:
+    if cause := unwritable_cause(node, member.node):
+        yield machines.disk_unwritable(machine, cause=cause)
+    elif member.meta.stage == Stage.FULL:
         yield machines.disk_full(machine)
+
+
+def unwritable_cause(node: Node, machine: NodeId) -> str:
+    """Return why a machine cannot write to its disk. It is empty if the machine can, or if the disk is full."""
+    member = node.core.membership.view(machine)
+    if member is None or not member.meta.write_refusal:
+        return ""
+    return _REFUSALS.get(member.meta.write_refusal, "a disk error")
 
 
 def bans(node: Node, banned: NodeId) -> Iterator[Problem]:

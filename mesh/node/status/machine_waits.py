@@ -12,6 +12,7 @@ from mesh.model.kinds import Kind, kind_of
 from mesh.model.machines import Hold
 from mesh.model.problems.actions import resume_machines
 from mesh.model.problems.kinds import job_machines as kinds
+from mesh.model.problems.kinds.machines import machine_subject
 from mesh.model.problems.problem import Problem
 from mesh.model.sites import is_in
 from mesh.model.words import listed
@@ -30,7 +31,11 @@ from mesh.sched.view_types import JobView, Obstacle
 
 def full_disks(context: JobContext, view: JobView) -> Problem:
     """Frames are kept on the machines that rendered them until they are delivered."""
-    job, nodes = context.ref(view), view.waits.full
+    job, nodes = context.ref(view), [node for node in view.waits.full if not context.unwritable(node)]
+    if not nodes:
+        first = min(view.waits.full, key=context.node_name)
+        machine = machine_subject(first, context.node_name(first))
+        return kinds.disk_unwritable(job, machine=machine, cause=context.unwritable(first))
     machines, count = context.subject(nodes), len(nodes)
     is_intermediate = kind_of(view.manifest) is not Kind.RENDER
     if is_intermediate or view.delivery.frames >= view.frames_done:

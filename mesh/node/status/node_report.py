@@ -11,6 +11,7 @@ from mesh.model.ids import NodeId, short
 from mesh.model.machines import Hold, hold_name
 from mesh.model.problems.problem import message_of
 from mesh.model.status import (
+    DISK_UNWRITABLE,
     NO_DISK_SPACE,
     ActivityStatus,
     NodeState,
@@ -28,6 +29,7 @@ from mesh.sched.view_types import ActivityView
 from mesh.sites.events import NOWHERE
 from mesh.system.confined import Confined
 from mesh.wire.effects import Address
+from mesh.wire.gossip import Meta
 
 PREPARING: dict[int, str] = {
     Stage.READY: "",
@@ -77,7 +79,7 @@ def node_status(node: Node, member: Member, doing: list[ActivityView]) -> NodeSt
         buckets_done=meta.buckets_done,
         distrusted=tuple(ban.message for ban in bans(node, member.node)),
         exclusive=meta.exclusive,
-        preparing=_preparing(meta.stage, transfer, busy=bool(doing)) if here else "",
+        preparing=_preparing(meta, transfer, busy=bool(doing)) if here else "",
         transfer=transfer,
         exploring=here and meta.stage == Stage.EXPLORING,
         offers=tuple(" ".join(engine.all_offers) for engine in meta.engines),
@@ -104,7 +106,10 @@ def _cards(node: Node, member: Member) -> tuple[str, ...]:
     return tuple(filter(str.isprintable, profile.cards)) if profile else ()
 
 
-def _preparing(stage: int, transfer: TransferStatus | None, *, busy: bool) -> str:
+def _preparing(meta: Meta, transfer: TransferStatus | None, *, busy: bool) -> str:
+    if meta.write_refusal:
+        return DISK_UNWRITABLE
+    stage = meta.stage
     # What a node stores is a new submission, and has nothing to do with the frame that it is opening.
     is_for_work = (
         transfer is not None and transfer.stage != STORING and stage in (Stage.FETCHING, Stage.OPENING)

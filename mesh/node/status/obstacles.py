@@ -71,6 +71,8 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
             return f"{who} {'has a graphics card that is' if singular else 'have graphics cards that are'} too small for it"
         case Obstacle.HELD:
             return f"{who} {'is' if singular else 'are'} drained, in use or not scheduled to render"
+        case Obstacle.FULL if any(map(context.unwritable, view.waits.full)):
+            return f"{who} cannot write to {'its disk' if singular else 'their disks'}"
         case Obstacle.FULL:
             return f"{who} {'has a full disk' if singular else 'have full disks'}"
         case Obstacle.DISK:

@@ -34,7 +34,7 @@ from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
 from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
-from mesh.node.status.machine_problems import bans, expired_role
+from mesh.node.status.machine_problems import bans, expired_role, unwritable_cause
 from mesh.node.status.node_report import PREPARING, node_statuses
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.relations import with_relations
@@ -119,6 +119,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         me=node.me,
         namesake=partial(_namesake, node),
         expired_role=partial(expired_role, node),
+        unwritable=partial(unwritable_cause, node),
     )
 
 

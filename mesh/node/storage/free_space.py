@@ -22,6 +22,7 @@ from mesh.blocks.errors import DiskFault, DiskFull
 from mesh.blocks.retention import Pins
 from mesh.blocks.store import BlockStore
 from mesh.config.aside import make_folder
+from mesh.model.status import WriteRefusal
 from mesh.sched.storage.free_space import MAX_RESERVE
 from mesh.system import resources
 
@@ -36,6 +37,11 @@ _RECENT_SECONDS = 300.0
 """The limit alone evicts nothing that was used this recently, unless it has expired. It may belong to an upload or a fetch."""
 _WALK_SHARE = 20
 """Finding that out reads the whole index, so it may take only this fraction of the time."""
+_REFUSALS = {
+    os.strerror(errno.EROFS): WriteRefusal.READ_ONLY,
+    os.strerror(errno.EACCES): WriteRefusal.NO_PERMISSION,
+    os.strerror(errno.EPERM): WriteRefusal.NO_PERMISSION,
+}
 
 
 class FreeSpaceMonitor:
@@ -134,7 +140,7 @@ class FreeSpaceMonitor:
                 self._store.give_back(MAX_RESERVE)
 
     def _take(self, found: DiskFault | None) -> None:
-        news = (found is None) != (self.fault is None)
+        news = (found is None) != (self.fault is None) or write_refusal(found) != write_refusal(self.fault)
         self.fault = found
         if news:
             self._changed(found)
@@ -159,6 +165,12 @@ class FreeSpaceMonitor:
             if refusal is not None:
                 return disk_fault(folder, refusal)
         return None
+
+
+def write_refusal(fault: DiskFault | None) -> WriteRefusal:
+    if fault is None or isinstance(fault, DiskFull):
+        return WriteRefusal.NONE
+    return _REFUSALS.get(str(fault.details.get("reason")), WriteRefusal.OTHER)
 
 
 def next_walk(began: float) -> float:

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import errno
+import re
 import shutil
 import time
 from collections.abc import Callable
@@ -35,6 +37,7 @@ from tests.problems.machine_steps import (
     SETTLE_SECONDS,
     closed_link_to_rack,
     expire_while_off,
+    refuse_writes,
     restart,
     restart_with,
 )
@@ -188,6 +191,16 @@ def the_render_machine_is_downgraded(lab: Lab) -> Situation:
         restart(lab, RACK)
 
     return Situation(job, otherwise=upgrade)
+
+
+@case(kinds.disk_unwritable)
+def the_render_machines_cache_is_read_only(lab: Lab) -> Situation:
+    repair = refuse_writes(lab, RACK, errno.EROFS)
+    job = lab.submit()
+    assert wait_for_problem(lab, job, kinds.disk_unwritable.name).facts["cause"] == "read-only"
+    for command in (("show", job), ("nodes",), ("jobs",)):
+        assert not re.search("full disk|space|no room|delete", lab.mesh(*command))
+    return Situation(job, otherwise=repair)
 
 
 @case(kinds.disks_full)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import os
 import shutil
 import time
@@ -35,6 +36,7 @@ from tests.problems.machine_steps import (
     expire_while_off,
     id_of,
     kill,
+    refuse_writes,
     restart,
     restart_with,
 )
@@ -90,6 +92,14 @@ def a_disk_is_full(lab: Lab) -> Situation:
     during(lab, small_disks({home: 10**7}))
     (home / "filler.bin").write_bytes(bytes(10**7))
     return Situation(id_of(lab, RACK), otherwise=(home / "filler.bin").unlink)
+
+
+@case(kinds.disk_unwritable)
+def a_cache_loses_its_write_permission(lab: Lab) -> Situation:
+    rack, repair = id_of(lab, RACK), refuse_writes(lab, RACK, errno.EACCES)
+    assert wait_for_problem(lab, rack, kinds.disk_unwritable.name).facts["cause"] == "no permission"
+    assert "cannot write to its disk  " in lab.mesh("nodes").replace("\n", "  ")
+    return Situation(rack, otherwise=repair)
 
 
 @case(kinds.disk_low)

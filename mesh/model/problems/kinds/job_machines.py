@@ -10,8 +10,9 @@ from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Action, Fix, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.kinds.certificates import rejoin
+from mesh.model.problems.kinds.machines import make_writable
 from mesh.model.problems.kinds.network import site_checks
-from mesh.model.problems.problem import Outlook, Topic
+from mesh.model.problems.problem import Outlook, ProblemSubject, Topic
 from mesh.model.words import listed
 
 
@@ -154,6 +155,13 @@ def disks_full_delivering(job: JobRef, *, machines: str, count: int) -> Words:
     """The machines' disks are full until the finished frames are delivered. A delivery that is held is a problem of its own."""
     sentence = f"{_no_space(machines, count)} until the finished ones are delivered"
     return Words("Disks full until frames are delivered", sentence)
+
+
+@kind("job-disk-unwritable", Outlook.NEEDS_PERSON, Topic.WAITING)
+def disk_unwritable(job: JobRef, *, machine: ProblemSubject, cause: str) -> Words:
+    """The machines that can render the job cannot write to their disks, which are not full. One of them is named."""
+    sentence = f"{machine.name} cannot write to its disk ({cause})"
+    return Words(f"Disk not writable on {machine.name}", sentence, make_writable(machine))
 
 
 def _no_space(machines: str, count: int) -> str:

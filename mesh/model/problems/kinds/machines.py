@@ -8,7 +8,7 @@ from __future__ import annotations
 from mesh.errors import marked
 from mesh.model.ids import NodeId, short
 from mesh.model.problems.actions import JobRef, look_at
-from mesh.model.problems.fix import Action, FixRequest, FixRole, advice
+from mesh.model.problems.fix import Action, Fix, FixRequest, FixRole, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject, SubjectKind
 from mesh.model.words import duration, listed, plural, size
@@ -77,6 +77,18 @@ def disk_full(machine: ProblemSubject) -> Words:
     """A machine cannot store frames, and takes no work."""
     fixes = (advice(f"Free some space on {machine.name}"), examine(machine).offer("See which disk it is"))
     return Words("Disk full", "it has no disk space, and renders nothing", fixes)
+
+
+def make_writable(machine: ProblemSubject) -> tuple[Fix, ...]:
+    repair = advice(f"Make the node's folders on {machine.name} writable again")
+    return repair, examine(machine).offer("See which folder it is")
+
+
+@kind("machine-disk-unwritable", Outlook.NEEDS_PERSON)
+def disk_unwritable(machine: ProblemSubject, *, cause: str) -> Words:
+    """A machine's cache or data folder refuses writes although it has space, so the machine takes no work."""
+    sentence = f"it cannot write to its disk ({cause}), and renders nothing"
+    return Words("Cannot write to its disk", sentence, make_writable(machine))
 
 
 @kind("machine-disk-low", Outlook.NEEDS_PERSON)
