@@ -172,6 +172,8 @@ class Node(NodeParts):
                     self._transport.use(self.identity)
             case KeyLearned() | KeyInUse() | KeyForgotten():
                 self.credentials.notice(news)
+            case gossip.MemberUp(node=node):  # connections had to fail while it was off
+                self._transport.forget_failures(node)
             case gossip.MemberDown(node=node):
                 self._transport.drop(node)
             case gossip.SiteLost(site=site):  # it may return at another address
@@ -195,8 +197,12 @@ class Node(NodeParts):
     async def _every_second(self) -> None:
         suspend = SuspendDetector(trio.current_time)
         timeouts = FrameTimeouts(self.jobs.frame_timeout)
+        unconnectable = self._transport.unconnectable()
         for second in count(1):
             await trio.sleep(1)
+            before, unconnectable = unconnectable, self._transport.unconnectable()
+            if unconnectable != before:
+                self.revision.bump()
             with self._internal_errors.survived(timeouts):
                 timeouts.tick(self.rendering.host.lanes)
             with self._internal_errors.survived(self.rendering):

@@ -11,6 +11,9 @@ from unittest.mock import patch
 
 from mesh.blocks.disk import disk_fault
 from mesh.identity.certificates import NODE_LIFE, utc_now
+from mesh.net.links.manager import Links
+from mesh.net.relaying.dialer import Dialer
+from mesh.net.transport.websocket import Broken
 from mesh.node.membership.absences import Absences
 from mesh.node.storage.free_space import POLL_SECONDS, FreeSpaceMonitor
 from tests.problems.lab import Lab
@@ -103,6 +106,24 @@ def refuse_writes(lab: Lab, machine: str, code: int) -> Callable[[], None]:
     repair = during(lab, patch.object(FreeSpaceMonitor, "_look", refused))
     time.sleep(2 * POLL_SECONDS)
     return repair
+
+
+def block_connections(lab: Lab) -> Callable[[], None]:
+    """Let datagrams pass, but no connection, until the returned function is called."""
+    send = Links.send
+
+    def send_after_closing(links, node, message):
+        links.redial()
+        send(links, node, message)
+
+    def unblock() -> None:
+        connect_again()
+        keep_connections()
+
+    lab.is_spent = True
+    connect_again = during(lab, patch.object(Dialer, "_race", side_effect=Broken("there was no answer")))
+    keep_connections = during(lab, patch.object(Links, "send", send_after_closing))
+    return unblock
 
 
 def closed_link_to_rack(lab: Lab) -> tuple[str, str]:

@@ -27,6 +27,7 @@ from mesh.net.links.acceptor import (
     OnReachabilityCheck,
 )
 from mesh.net.links.connection import Connection, ConnectionKind, OnMessages, Outgoing, Timing
+from mesh.net.links.failed_dials import FailedDials
 from mesh.net.links.rate_limit import RateLimiter
 from mesh.net.links.send_queue import SendQueue
 from mesh.net.links.throughput import ThroughputMeter
@@ -100,6 +101,7 @@ class Links:
         self._failures, self._failed = trio.open_memory_channel[tuple[NodeId, Message]](math.inf)
         self._nursery: trio.Nursery | None = None
         self._stopped = False
+        self.failed_dials = FailedDials()
         self._meter = ThroughputMeter()
         self._acceptor = Acceptor(
             self._me, self, join_endpoint, admin_endpoint, reachability_endpoint, self._gate
@@ -341,6 +343,8 @@ class Links:
         if not queue.connected:
             logger.info("Node %s could not be reached: %s.", short(queue.peer), error)
             queue.back_off(trio.current_time())
+            if not self.connected(queue.peer):
+                self.failed_dials.record(queue.peer, trio.current_time())
             self._fail(queue.peer, queue.take_all())
             self._tell_unreachable(queue, error)
 
@@ -368,6 +372,7 @@ class Links:
             address=route.address if isinstance(route, Dial) and route.proxy is None else None,
         )
         queue.add(connection)
+        self.failed_dials.forget(queue.peer)
         try:
             self._fail(queue.peer, await connection.run(queue.take, self._hear))
         finally:

@@ -29,6 +29,7 @@ _CHECKS = {
     network.alone.name: ("firewall", _WARNING),
     network.other_mesh.name: ("multicast", _WARNING),
     network.blocked.name: ("firewall", _PROBLEM),
+    network.no_connection.name: ("firewall", _WARNING),
     templates.program_missing.name: ("templates", _WARNING),
     templates.refused.name: ("templates", _WARNING),
 }
@@ -83,6 +84,8 @@ def _fix_sentence(fix: Fix) -> str:
 def merged(checked: Sequence[CheckResult], problems: Iterable[Problem]) -> list[CheckResult]:
     """Add the problems to one machine's results. A probe that has found the same kind has more details, and is kept."""
     probed = {result.kind for result in checked}
+    if any((result.check, result.severity) == ("firewall", _PROBLEM) for result in checked):
+        probed.add(network.no_connection.name)  # the probe has found its cause
     added = [result_of(problem) for problem in problems if problem.kind not in probed]
     checks = {result.check for result in added}
     repeated = {(result.check, result.severity) for result in added if result.check in _REPORTED_BY_BOTH}

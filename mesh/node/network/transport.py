@@ -175,6 +175,13 @@ class Transport:
     def connected(self, node: NodeId) -> bool:
         return self._links.connected(node)
 
+    def unconnectable(self) -> frozenset[NodeId]:
+        """Return the nodes to which every recent connection has failed, on all routes."""
+        return self._links.failed_dials.lasting(trio.current_time())
+
+    def forget_failures(self, node: NodeId) -> None:
+        self._links.failed_dials.forget(node)
+
     @property
     def flows(self) -> tuple[Flow, ...]:
         """The connections that this node is currently relaying."""

@@ -53,6 +53,8 @@ class JobContext:
     """Returns the role of a member if its certificate has expired."""
     unwritable: Callable[[NodeId], str] = lambda _node: ""
     """Returns why a machine cannot write to a disk that is not full."""
+    cut_off: Callable[[JobView], Sequence[NodeId]] = lambda _view: ()
+    """Returns the machines that can render a job, if this node can connect to none of them."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

@@ -13,7 +13,7 @@ from mesh.identity.certificates import utc_now
 from mesh.identity.roles import Right, Role
 from mesh.model.ids import JobId, NodeId
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.kinds import certificates, machines
+from mesh.model.problems.kinds import certificates, machines, network
 from mesh.model.problems.problem import Problem
 from mesh.model.status import NodeState, Stage, WriteRefusal
 from mesh.node.membership.renewal import certificate_problem
@@ -53,6 +53,8 @@ def machine_problems(node: Node, member: Member, newest: Mapping[str, NodeId]) -
         return
     if keys:
         yield keys
+    if is_unconnectable(node, member):
+        yield network.no_connection(machine, here=node.config.name)
     if member.quarantined:
         yield machines.quarantined(machine)
     if cause := unwritable_cause(node, member.node):
@@ -67,6 +69,13 @@ def unwritable_cause(node: Node, machine: NodeId) -> str:
     if member is None or not member.meta.write_refusal:
         return ""
     return _REFUSALS.get(member.meta.write_refusal, "a disk error")
+
+
+def is_unconnectable(node: Node, member: Member | None) -> bool:
+    """Whether gossip shows that the member is running, although this node's connections to it keep failing."""
+    if member is None or member.state is not NodeState.ALIVE or not member.is_online:
+        return False
+    return member.node in node.transport.unconnectable()
 
 
 def bans(node: Node, banned: NodeId) -> Iterator[Problem]:

@@ -15,6 +15,7 @@ from mesh.model.problems.kinds import job_machines as kinds
 from mesh.model.problems.kinds.machines import machine_subject
 from mesh.model.problems.problem import Problem
 from mesh.model.sites import is_in
+from mesh.model.status import JobState
 from mesh.model.words import listed
 from mesh.node.status.job_context import MAX_NAMED, JobContext
 from mesh.node.status.obstacles import (
@@ -139,6 +140,15 @@ def _too_large(context: JobContext, view: JobView, offline: list[NodeId]) -> Pro
     return kinds.too_large(
         context.ref(view), reasons=reasons, memory_bytes=view.memory, is_measured=is_measured
     )
+
+
+def no_connection(context: JobContext, view: JobView) -> Problem | None:
+    """Only the submitter is sure to hear of a job's work, so others report this only for a job that has not started."""
+    is_idle = view.state is JobState.WAITING or view.submitter == context.me
+    if not is_idle or view.activities or context.me is None or not (nodes := context.cut_off(view)):
+        return None
+    here = context.node_name(context.me)
+    return kinds.no_connection(context.ref(view), machines=context.subject(nodes), here=here)
 
 
 def closed_link(context: JobContext, view: JobView) -> Problem | None:

@@ -34,7 +34,7 @@ from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
 from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
-from mesh.node.status.machine_problems import bans, expired_role, unwritable_cause
+from mesh.node.status.machine_problems import bans, expired_role, is_unconnectable, unwritable_cause
 from mesh.node.status.node_report import PREPARING, node_statuses
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.relations import with_relations
@@ -120,7 +120,16 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         namesake=partial(_namesake, node),
         expired_role=partial(expired_role, node),
         unwritable=partial(unwritable_cause, node),
+        cut_off=partial(_cut_off, node),
     )
+
+
+def _cut_off(node: Node, view: JobView) -> list[NodeId]:
+    if not node.transport.unconnectable():
+        return []
+    groups = node.core.scheduler.views.node_groups(view.job)
+    able = [machine for group in groups if group.obstacle is None for machine in group.nodes]
+    return able if all(is_unconnectable(node, node.core.membership.view(machine)) for machine in able) else []
 
 
 def _namesake(node: Node, removed: NodeId) -> NodeId | None:

@@ -47,7 +47,7 @@ class TroubledMachines:
             self._scan_at, self._lists_absent = now + _SCAN_SECONDS, node.absences.has_waited
             self._newest = newest_by_name(node.roster.standing)
             return list(node.absences.everyone())
-        wanted = {node.me, *self._watched, *node.core.scheduler.bans.banned}
+        wanted = {node.me, *self._watched, *node.core.scheduler.bans.banned, *node.transport.unconnectable()}
         return list(filter(None, map(node.absences.view, wanted)))
 
     def _listen(self, news: object) -> None:

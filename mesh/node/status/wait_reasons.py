@@ -58,6 +58,7 @@ def wait_problem(context: JobContext, view: JobView) -> Problem | None:
         or _input(context, view)
         or turn_problem(context, view)
         or (machine_waits.closed_link(context, view) if view.state is JobState.WAITING else None)
+        or machine_waits.no_connection(context, view)
     )
 
 

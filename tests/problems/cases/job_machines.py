@@ -35,6 +35,7 @@ from tests.problems.job_steps import (
 from tests.problems.lab import Lab
 from tests.problems.machine_steps import (
     SETTLE_SECONDS,
+    block_connections,
     closed_link_to_rack,
     expire_while_off,
     refuse_writes,
@@ -240,6 +241,14 @@ def its_site_loses_its_power(lab: Lab) -> Situation:
     lab.stop(RACK, kill=True)
     lab.mesh("resume", job)
     return Situation(job, otherwise=lambda: lab.start(RACK))
+
+
+@case(kinds.no_connection)
+def no_connection_reaches_its_only_machine(lab: Lab) -> Situation:
+    unblock = block_connections(lab)
+    job = lab.submit()
+    assert not status_of(lab, job).problems, "the first failures are no problem yet"
+    return Situation(job, otherwise=unblock)
 
 
 @case(kinds.outside_transfer_hours)

@@ -16,6 +16,7 @@ from mesh.sites.events import NOWHERE
 from tests.problems.lab import Lab
 from tests.problems.machine_steps import (
     SETTLE_SECONDS,
+    block_connections,
     closed_link_to_rack,
     during,
     id_of,
@@ -39,6 +40,13 @@ def a_firewall_drops_connections(lab: Lab) -> Situation:
     during(lab, patch("mesh.node.status.machine_problems.diagnose", return_value=firewall))
     kill(lab, RACK)
     return Situation(rack, otherwise=lambda: lab.start(RACK))
+
+
+@case(kinds.no_connection)
+def a_firewall_lets_only_gossip_pass(lab: Lab) -> Situation:
+    unblock = block_connections(lab)
+    lab.submit()
+    return Situation(id_of(lab, RACK), otherwise=unblock)
 
 
 @case(kinds.site_unreachable)

@@ -175,6 +175,13 @@ def site_unreachable(job: JobRef, *, sites: str) -> Words:
     return Words(f"Cannot reach {sites}", sentence, site_checks())
 
 
+@kind("job-no-connection", Outlook.NEEDS_PERSON, Topic.WAITING)
+def no_connection(job: JobRef, *, machines: str, here: str) -> Words:
+    """This machine's connections keep failing to every machine that can render the job."""
+    sentence = f"{here} cannot open a connection to {machines}, and no other machine can render it"
+    return Words(f"Cannot connect to {machines}", sentence, (look_at("doctor").offer("Find the cause"),))
+
+
 @kind("job-outside-transfer-hours", Outlook.PASSES, Topic.WAITING, is_routine=True)
 def outside_transfer_hours(job: JobRef, *, sites: str) -> Words:
     """The scene may not cross a link at this hour. `sites` is empty for this site's own link."""

@@ -9,6 +9,7 @@ from mesh.errors import marked
 from mesh.model.problems.actions import look_at
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.kinds.machines import examine
 from mesh.model.problems.problem import Outlook, ProblemSubject, Topic
 from mesh.model.words import listed
 
@@ -49,6 +50,17 @@ def other_mesh(farm: ProblemSubject, *, own_mesh: str, machine: str, host: str, 
 def blocked(machine: ProblemSubject, remedy: str, *, finding: str) -> Words:
     """A machine's node is running, but a firewall or the network's settings keep connections from it."""
     return Words("Running, but cannot be reached", f"it cannot be reached. {finding}", (advice(remedy),))
+
+
+@kind("network-no-connection", Outlook.NEEDS_PERSON)
+def no_connection(machine: ProblemSubject, *, here: str) -> Words:
+    """A machine answers gossip, but this machine's connections to it have been failing for at least 20 seconds."""
+    sentence = f"it is running, but {here} cannot open a connection to it"
+    fixes = (
+        advice(f"Check that the firewalls of {machine.name} and {here} allow TCP on the node's port"),
+        examine(machine).offer("Find the cause"),
+    )
+    return Words("Running, but connections fail", sentence, fixes)
 
 
 @kind("site-unreachable", Outlook.NEEDS_PERSON)
