@@ -16,6 +16,7 @@ from mesh.model.extensible import features_of
 from mesh.model.features import SUPPORTED, Feature
 from mesh.model.ids import Boot, Digest, NodeId
 from mesh.model.installs import InstallReport, InstallState
+from mesh.model.machines import Hold, hold_text
 from mesh.model.policy import JobPolicy
 from mesh.model.status import Stage
 from mesh.model.tolerance import Tolerance
@@ -41,6 +42,7 @@ SHOT = replace(
 )
 MIXED = replace(with_mixing(SHOT), features=int(Feature.MIXED_BUILDS))
 MEMBERS = {b"pod": Mock(pooled=True, meta=Meta()), b"starting": Mock(meta=Meta(stage=Stage.EXPLORING))}
+HOLDS = {b"day1": Hold.OFF_SCHEDULE, b"day2": Hold.OFF_SCHEDULE, b"desk": Hold.LOADED}
 PROFILES = {
     b"private": MachineProfile(remote_control=False),
     b"auto": MachineProfile(auto_install=True),
@@ -70,7 +72,11 @@ def machines(*peers, job=SHOT, policy=None, is_admin=True, entries=None):
     job, views = bench.submit(job, policy), bench.machine.views
     for node, entry in (entries or {}).items():
         bench.hear(node, LedgerDelta(job, (log_run(node, Boot(1), 1, (entry,)),), ()))
-    reasons = JobContext(lambda node: node.decode().strip(), views.job)
+    reasons = JobContext(
+        lambda node: node.decode().strip(),
+        views.job,
+        hold=lambda node, its: hold_text(HOLDS.get(node.strip(), Hold.NONE), 0, 0, its),
+    )
     advisor = InstallAdvisor(
         ME,
         is_admin,
@@ -175,6 +181,14 @@ def test_a_large_farm_is_examined_by_kind_and_reported_briefly():
     found = machines(*peers)
     assert (found.unable[0].text, len(found.unable[0].names)) == ("100 machines have no Blender", 20)
     assert found.fixes[0].command == "mesh machine install --all --blender 4.5.9"
+
+
+def test_machines_on_hold_are_listed_with_their_exact_reason():
+    found = machines(*(peer(name.decode(), "4.5.9", held=True) for name in HOLDS))
+    assert [group.text for group in found.unable] == [
+        "day1 and day2 are outside their hours",
+        "desk is running other programs until idle again (only_when_idle is set)",
+    ]
 
 
 @pytest.mark.parametrize("job", [SHOT, MIXED])

@@ -35,15 +35,22 @@ def job_machines(
                     node
                 )
                 continue
+            if group.obstacle is Obstacle.HELD:
+                alike.setdefault((group.obstacle, reasons.hold(node, "its")), []).append(node)
+                continue
             is_unknown = equipment == _NO_BLENDER and _is_exploring(advisor, node)
             alike.setdefault(
                 (group.obstacle, "not finished looking for Blender" if is_unknown else equipment), []
             ).append(node)
     unable = []
-    for (obstacle, has), nodes in alike.items():
+    for (obstacle, detail), nodes in alike.items():
         who, first = reasons.subject(nodes), sorted(nodes[:MAX_LISTED], key=reasons.node_name)
-        verb = "has" if len(nodes) == 1 else "have"
-        text = f"{who} {verb} {has}" if has else obstacle_words(reasons, view, obstacle, len(nodes), who)
+        if not detail:
+            text = obstacle_words(reasons, view, obstacle, len(nodes), who)
+        elif obstacle is Obstacle.HELD:
+            text = f"{who} is {detail}" if len(nodes) == 1 else f"{who} are {reasons.hold(nodes[0], 'their')}"
+        else:
+            text = f"{who} {'has' if len(nodes) == 1 else 'have'} {detail}"
         names, ids = tuple(map(reasons.node_name, first)), tuple(node.hex() for node in first)
         unable.append(UnableMachines(obstacle.value, len(nodes), names, ids, text))
     total = sum(len(group.nodes) for group in groups)
