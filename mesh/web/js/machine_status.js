@@ -15,6 +15,7 @@ export const STATES = {
   rendering: ["busy", "Rendering"],
   idle: ["good", "Idle"],
   held: ["warn", "On hold"],
+  troubled: ["warn", "Has a problem"],
   silent: ["bad", "Not answering"],
   off: ["idle", "Off"],
 };
@@ -46,7 +47,10 @@ export function stateOf({ status }) {
   if (!status || status.state === "left") return "off";
   if (status.state !== "alive" || status.out_of_reach) return "silent";
   if (status.activities.length > 0 || status.hold === "live") return "rendering";
-  return status.hold ? "held" : "idle";
+  if (status.hold) return "held";
+  return farm.problems.some(({ subject, is_routine }) => subject.id === status.node && !is_routine)
+    ? "troubled"
+    : "idle";
 }
 
 /** @param {Machine} machine */

@@ -22,6 +22,15 @@ const ORDER = Object.keys(OUTLOOKS);
 /** @param {Api.Problem} problem */
 export const isTrouble = (problem) => !problem.is_routine;
 
+/**
+ * Capitalises a text, unless it starts with the name of a machine.
+ * @param {string} text
+ */
+export function asSentence(text) {
+  const isName = farm.nodes.some(({ name }) => text.startsWith(name) && /^[ ,:]/.test(text.slice(name.length)));
+  return isName ? text : capitalised(text);
+}
+
 /** Returns the problems of `GET /v1/problems` that are not routine, in the same order. */
 export function allTrouble() {
   const jobs = farm.jobs.filter((job) => !isHidden(job) && !job.folded);
@@ -58,7 +67,7 @@ export function drawProblem(problem, pageSubject) {
   const { kind, subject, short, sentence, fixes } = problem;
   const [tone, outlook] = OUTLOOKS[problem.outlook];
   const name = subject.id !== pageSubject && [drawSubject(problem), ": "];
-  const explanation = capitalised(sentence.endsWith(".") ? sentence : `${sentence}.`);
+  const explanation = asSentence(sentence.endsWith(".") ? sentence : `${sentence}.`);
   const words = isTrouble(problem)
     ? [
         h("div.problem-title", {}, h("strong", {}, name, short), badge(tone, outlook)),
@@ -82,7 +91,7 @@ export function drawTroubleLine(problems) {
   const trouble = problems.filter(isTrouble);
   if (trouble.length === 0) return false;
   const [tone, outlook] = OUTLOOKS[trouble[0].outlook];
-  const title = [outlook, ...trouble.map((problem) => capitalised(problem.sentence))].join("\n");
+  const title = [outlook, ...trouble.map((problem) => asSentence(problem.sentence))].join("\n");
   return h(`span.trouble.${tone}`, { title }, trouble.map((problem) => problem.short).join(" · "));
 }
 

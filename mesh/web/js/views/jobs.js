@@ -22,11 +22,11 @@ import {
   withWholeShot,
 } from "../job_status.js";
 import { h } from "../lib/dom.js";
-import { capitalised, count, moment, number } from "../lib/format.js";
+import { count, moment, number } from "../lib/format.js";
 import { icon } from "../lib/icons.js";
 import { href, place, setQuery } from "../lib/router.js";
 import { empty } from "../lib/widgets.js";
-import { drawTroubleLine, outlookText } from "../problems.js";
+import { asSentence, drawTroubleLine, outlookText } from "../problems.js";
 import { may } from "../session.js";
 import { List, twoLines } from "./list.js";
 
@@ -116,7 +116,7 @@ function drawName(job) {
   const plain = [isEarlier(job) && "Earlier job", frames, job.reuse_summary, machinesText(job)]
     .filter(Boolean)
     .join(" · ");
-  const detail = drawTroubleLine(job.problems) || (message && job.state !== "paused" ? capitalised(message) : plain);
+  const detail = drawTroubleLine(job.problems) || (message && job.state !== "paused" ? asSentence(message) : plain);
   return h(
     "a.subject",
     { href: href(`/jobs/${job.job}`) },
