@@ -373,6 +373,11 @@ class WriteFailed(Message):
     """One of the user's files has the name of one of the frame's files."""
     in_use: bool = False
     """Another program has one of the frame's files open. Other frames may still be written."""
+    disk_reason: LongText = ""
+    """Why the disk has refused, without a path: that may be of a temporary file."""
+    is_disk_full: bool = False
+    brief: LongText = ""
+    """`reason` without advice about options, if it has any."""
 
 
 _TYPES: tuple[type[Message], ...] = (

@@ -204,11 +204,14 @@ def _write_image(
     out = OpenImageIO.ImageOutput.create(str(temporary))
     if out is None or not out.open(str(temporary), spec):
         reason = out.geterror() if out is not None else OpenImageIO.geterror()
+        reason = reason.replace(str(temporary), path.name)
         raise FrameNotWritten(path=path, reason=reason or "the file cannot be opened")
     written = out.write_image(np.ascontiguousarray(pixels))
     # A full disk often shows only when the last bytes are flushed.
     if not (out.close() and written):
-        raise FrameNotWritten(path=path, reason=_why_cut_off(path, out.geterror()))
+        raise FrameNotWritten(
+            path=path, reason=_why_cut_off(path, out.geterror().replace(str(temporary), path.name))
+        )
 
 
 def _check_whole(temporary: Path, path: Path) -> None:

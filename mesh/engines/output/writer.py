@@ -7,8 +7,10 @@ the node. Those libraries are half of its start-up time, so it loads them only w
 
 from __future__ import annotations
 
+import errno
 import importlib
 import sys
+from dataclasses import replace
 
 from mesh.engines.output.writer_files import write_files
 from mesh.engines.payloads.finished import BadFiles, FileInTheWay
@@ -44,12 +46,26 @@ def _report(what: str, request: WriteFrame | MakePreview | CheckLook) -> Message
         if isinstance(error.__cause__, OSError) and (reason := why_in_use(error.__cause__)):
             return WriteFailed(reason, int(error.exit_code), in_use=True)
         useless, in_the_way = isinstance(error, BadFiles), isinstance(error, FileInTheWay)
-        return WriteFailed(str(error), int(error.exit_code), useless=useless, in_the_way=in_the_way)
+        return replace(_failure(error), useless=useless, in_the_way=in_the_way)
     except MemoryError:
-        large = FrameTooLarge(what=what, total=resources.machine_memory() / 1e9)
-        return WriteFailed(str(large), int(large.exit_code))
+        return _failure(FrameTooLarge(what=what, total=resources.machine_memory() / 1e9))
     except OSError as error:
-        return WriteFailed(f"{error.filename} cannot be read: {error.strerror}.", int(ExitCode.REFUSED))
+        failed = WriteFailed(f"{error.filename} cannot be read: {error.strerror}.", int(ExitCode.REFUSED))
+        return _with_disk_error(failed, error)
+
+
+def _failure(error: MeshError) -> WriteFailed:
+    failed = WriteFailed(str(error), int(error.exit_code), brief=error.without_option_advice())
+    if error.kind != "FrameNotWritten":  # importing the class would load the image libraries
+        return failed
+    if isinstance(error.__cause__, OSError):
+        return _with_disk_error(failed, error.__cause__)
+    return replace(failed, disk_reason=str(error.details["reason"]))
+
+
+def _with_disk_error(failed: WriteFailed, error: OSError) -> WriteFailed:
+    is_full = error.errno in (errno.ENOSPC, errno.EDQUOT)
+    return replace(failed, disk_reason=error.strerror or "the disk has refused", is_disk_full=is_full)
 
 
 def main() -> None:

@@ -28,9 +28,13 @@ class WriterRefused(MeshError):
 
     kind = "WriterRefused"
 
-    def __init__(self, *, reason: str, code: int) -> None:
+    def __init__(self, *, reason: str, code: int, answer: WriteFailed | None = None) -> None:
         super().__init__(reason=reason)
         self.exit_code = ExitCode(code)
+        self.answer = answer
+
+    def without_option_advice(self) -> str:
+        return (self.answer and self.answer.brief) or str(self)
 
 
 class PayloadUseless(WriterRefused):
@@ -118,7 +122,7 @@ class WriterClient:
             if answer.in_use:
                 raise FileInUse(reason=answer.reason, code=answer.exit_code)
             refusal = PayloadUseless if answer.useless else NameTaken if answer.in_the_way else WriterRefused
-            raise refusal(reason=answer.reason, code=answer.exit_code)
+            raise refusal(reason=answer.reason, code=answer.exit_code, answer=answer)
         if not isinstance(answer, Written):
             self._give_up(request)
             raise WriterDied(what=what, how=f"status {self._process.wait()}")

@@ -25,7 +25,6 @@ from mesh.errors import MeshError, NotMounted, OtherDrive
 from mesh.jobs.results.collection import Collector, FrameWritten
 from mesh.jobs.results.drives import Drives
 from mesh.jobs.results.mixed_frames import mixed_frames_warning, old_files
-from mesh.jobs.results.outputs import disk_error
 from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.remounts import yield_to_later_jobs
@@ -344,14 +343,12 @@ class Deliverer:
                 self.problem, self.waiting, self._pause = None, None, 0.0
                 await self._announce_takeover()
                 return
-        except OSError as error:
-            problem = self._problems.cannot_write(disk_error(error, record.place.pattern.folder))
         except OtherDrive as error:
             problem = self._problems.other_drive(error)
         except NotMounted:
             more = await self._follow_moved_folder()
             problem = None if more else self._problems.drive_absent()
-        except MeshError as error:
+        except (OSError, MeshError) as error:
             problem = self._problems.cannot_write(error)
         except Exception as error:  # a bug must stop neither the node nor other deliveries
             logger.exception("the frames of job %s cannot be written", short(record.job))

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Collection, Sequence
 from dataclasses import replace
+from pathlib import Path
 
 from mesh.api.convert import to_json
-from mesh.engines.output.writer_client import NameTaken
-from mesh.errors import OtherDrive
+from mesh.engines.output.writer_client import NameTaken, WriterRefused
+from mesh.errors import MeshError, OtherDrive
+from mesh.jobs.results.outputs import FolderLost, OutputDiskFull, UnwritableFolder, disk_error
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.problems.actions import JobRef
@@ -28,7 +30,8 @@ class DeliveryProblems:
     """Who may keep or replace files."""
 
     def cannot_write(self, cause: Exception) -> Problem:
-        return kinds.cannot_write(self.job, reason=_clause(cause), is_package=bool(self.record.package))
+        reason = why_not_written(cause, self.record.place.pattern.folder)
+        return kinds.cannot_write(self.job, reason=reason, is_package=bool(self.record.package))
 
     def drive_absent(self) -> Problem:
         place, is_package = self.record.place, bool(self.record.package)
@@ -82,5 +85,21 @@ class DeliveryProblems:
         )
 
 
+def why_not_written(cause: Exception, folder: Path) -> str:
+    """An error may name a temporary file, or advise the user of `mesh collect`. A problem names `folder`, and has its own fixes."""
+    if isinstance(cause, OSError):
+        return _clause(disk_error(cause, folder))
+    if not isinstance(cause, MeshError):
+        return f"an internal error ({type(cause).__name__}) has stopped the writing to {folder}; the node's log has the details"
+    if isinstance(cause, WriterRefused) and (answer := cause.answer) and answer.disk_reason:
+        if answer.is_disk_full:
+            return _clause(OutputDiskFull(folder=folder))
+        return _clause(FolderLost(folder=folder, reason=answer.disk_reason))
+    if isinstance(cause, UnwritableFolder):
+        return _clause(FolderLost(folder=folder, reason=cause.details["reason"]))
+    return _clause(cause)
+
+
 def _clause(message: Exception | str) -> str:
-    return str(message).rstrip(".")
+    text = message.without_option_advice() if isinstance(message, MeshError) else str(message)
+    return text.rstrip(".")

@@ -1,0 +1,62 @@
+"""A held delivery names the destination, and quotes neither a temporary path nor advice for `mesh collect`."""
+
+import errno
+import os
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.output import writer, writer_images
+from mesh.engines.output.writer_client import WriterDied, WriterRefused
+from mesh.engines.protocol import MakePreview
+from mesh.jobs.results.outputs import NoRoomForFrame, UnwritableFolder
+from mesh.render.output import FrameNotWritten
+from mesh.services.delivery.problems import why_not_written
+
+FOLDER = Path("out")
+TEMPORARY = "out/.mesh-1234/5678/a.0001"
+
+
+def os_error(number: int) -> OSError:
+    return OSError(number, os.strerror(number), TEMPORARY)
+
+
+def not_written(cause: OSError | None) -> FrameNotWritten:
+    error = FrameNotWritten(path=TEMPORARY, reason="the file is cut off")
+    error.__cause__ = cause
+    return error
+
+
+@pytest.mark.parametrize(
+    ("error", "expected"),
+    [
+        (not_written(os_error(errno.ENOSPC)), "The disk of out is full"),
+        (not_written(os_error(errno.EACCES)), "Frames can no longer be written to out: Permission denied"),
+        (not_written(None), "Frames can no longer be written to out: the file is cut off"),
+        (os_error(errno.ENOENT), "Frames can no longer be written to out: No such file or directory"),
+    ],
+)
+def test_an_error_of_the_writer_is_reported_for_the_destination(error, expected, monkeypatch):
+    def fail(_request):
+        raise error
+
+    monkeypatch.setattr(writer_images, "answer", fail)
+    answer = writer.answer(MakePreview(files=(), target=TEMPORARY, fps=24))
+    refusal = WriterRefused(reason=answer.reason, code=answer.exit_code, answer=answer)
+    assert TEMPORARY in str(refusal), "a command still gets the whole message"
+    assert why_not_written(refusal, FOLDER) == expected
+
+
+@pytest.mark.parametrize(
+    "error",
+    [
+        os_error(errno.EIO),
+        UnwritableFolder(folder=TEMPORARY, reason="Permission denied"),
+        NoRoomForFrame(need=2.0, folder=FOLDER, free=1.0),
+        WriterDied(what="frame 1", how="status 9"),
+        ValueError(TEMPORARY),
+    ],
+)
+def test_no_other_error_brings_an_option_or_a_temporary_path(error):
+    reason = why_not_written(error, FOLDER)
+    assert reason and " -" not in reason and ".mesh-" not in reason
