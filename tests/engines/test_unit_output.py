@@ -57,3 +57,12 @@ def test_a_long_opening_and_one_endless_line_stay_within_the_limit():
     splitter.feed(b"o" * LIMIT + log_mark(SCENE_OPENED) + b"x" * LIMIT + log_mark(1) + log_mark(2))
     assert LIMIT - 400 < len(first.text(LIMIT)) <= LIMIT
     assert len(second.text(MAX_LOG_SIZE)) <= 16 << 10
+
+
+def test_the_end_of_a_log_has_the_opening_but_nothing_of_other_units() -> None:
+    splitter = OutputSplitter()
+    first, silent, running = map(splitter.expect, (1, 2, 3))
+    splitter.feed(b"opened\n" + log_mark(SCENE_OPENED) + b"one\n" + log_mark(1) + log_mark(2) + b"three\n")
+    assert splitter.tail_so_far(first) == "opened\none\n"
+    assert splitter.tail_so_far(silent) == "opened\n"
+    assert splitter.tail_so_far(running) == "opened\nthree\n"

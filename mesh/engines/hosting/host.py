@@ -130,11 +130,6 @@ class EngineHost:
         return self._open.jobs[-1].renderer.pid if self._open.jobs else None
 
     @property
-    def log(self) -> str:
-        """The end of the most recently used process's output, across all its units."""
-        return self._open.jobs[-1].renderer.log if self._open.jobs else ""
-
-    @property
     def folders(self) -> set[Path]:
         """The scene folders that a process may still read."""
         return {folder for job in self._open.jobs for folder in (job.scene_dir, *job.earlier)}
@@ -195,6 +190,12 @@ class EngineHost:
         """The attempt that the renderer is working on, unless it was given up."""
         first = self._first
         return None if first is None or first.stopping else first.attempt
+
+    @property
+    def current_log(self) -> str:
+        """The end of the output for the unit that the renderer is working on."""
+        task = self._first
+        return task.job.renderer.outputs.tail_so_far(task.output) if task and task.job else ""
 
     def abort(self, reason: str) -> None:
         """Fail the current attempt, and kill its renderer. The units behind it go to a new process."""
@@ -551,7 +552,7 @@ class EngineHost:
     ) -> None:
         self._close(task)
         if not task.stopping:
-            log = task.job.renderer.log if task.job is not None else ""
+            log = task.job.renderer.outputs.tail_so_far(task.output) if task.job is not None else ""
             card = task.job.card if task.job is not None else None
             self._news.append(
                 EngineFailed(

@@ -89,8 +89,9 @@ class EngineHosts:
         return Stage.READY if Stage.READY in stages else stages[0]
 
     def log_of(self, attempts: Container[Attempt]) -> str:
-        """The end of what the renderers that are working on these attempts have written."""
-        logs = (host.log for host in self._hosts if host.current is not None and host.current in attempts)
+        """The end of what the renderers have written for these attempts."""
+        hosts = (host for host in self._hosts if host.current is not None and host.current in attempts)
+        logs = (host.current_log for host in hosts)
         return "\n".join(filter(None, logs))
 
     @property

@@ -24,8 +24,6 @@ from mesh.wire.codec import BadMessage
 _LAST_SECONDS = 0.5
 """How long a process gets to exit by itself after its output has ended, so that its own exit status is known."""
 
-LOG_BYTES = 32 << 10
-
 Answer = TypeVar("Answer")
 
 
@@ -43,7 +41,6 @@ class Renderer:
         self._wake = trio.Event()
         self._ending = trio.CancelScope()
         self._memory = resources.machine_memory()
-        self._log = bytearray()
         self.outputs = OutputSplitter()
         self.logged = 0
         """Bytes that it has written to its log."""
@@ -55,11 +52,6 @@ class Renderer:
     def pid(self) -> int | None:
         """The process id, or None if it is not running."""
         return None if self._process is None else self._process.pid
-
-    @property
-    def log(self) -> str:
-        """The end of what it wrote to its standard error."""
-        return self._log.decode("utf-8", "replace")
 
     def processor_use(self) -> ProcessorUse:
         """It includes the processes that it has started, and its starter, which loads the engine for it."""
@@ -199,10 +191,7 @@ class Renderer:
     async def _keep_log(self, stream: trio.abc.ReceiveStream) -> None:
         try:
             async for data in stream:
-                printed = self.outputs.feed(bytes(data))
-                self._log += printed
-                self.logged += len(printed)
-                del self._log[:-LOG_BYTES]
+                self.logged += len(self.outputs.feed(bytes(data)))
         except (trio.BrokenResourceError, trio.ClosedResourceError):
             return
 

@@ -18,6 +18,7 @@ _MARK = re.compile(re.escape(LOG_MARK) + rb"(\d{1,20}|%b)\x1f" % SCENE_OPENED.en
 _MAX_MARK_BYTES = len(LOG_MARK) + 21
 _UP_TO_LINE_END = re.compile(r"\A[^\r\n]*(\r\n?|\n)")
 _NOTICE_BYTES = 100
+_TAIL_BYTES = 32 << 10
 _REPEATED_OPENING_BYTES = 16 << 10
 """How much of the output from opening a scene is repeated in the logs of later units."""
 
@@ -49,6 +50,9 @@ class BoundedLog:
         self._end += data[room:]
         del self._end[: -(MAX_LOG_SIZE - MAX_LOG_SIZE // 4)]
 
+    def tail(self, limit: int) -> bytes:
+        return bytes(self._start[-limit:] + self._end[-limit:])[-limit:]
+
     def abridged(self, limit: int) -> bytes:
         """Return at most `limit` bytes. A notice replaces the middle of a longer log."""
         kept = bytes(self._start + self._end)
@@ -77,6 +81,11 @@ class UnitOutput:
         opening = self.opening.abridged(share)
         return opening + self.own.abridged(limit - len(opening))
 
+    def tail(self) -> str:
+        """Return the end of `text`, which is stored with the job if the unit fails."""
+        opening = self.opening.tail(_TAIL_BYTES if self.is_first else _REPEATED_OPENING_BYTES)
+        return (opening + self.own.tail(_TAIL_BYTES))[-_TAIL_BYTES:].decode(errors="replace")
+
 
 class OutputSplitter:
     """A scene can print marks too, but that only spoils the logs of its own renderer."""
@@ -95,6 +104,13 @@ class OutputSplitter:
     def forget(self, attempt: int) -> None:
         """The unit has ended without a mark."""
         self._expected.pop(attempt, None)
+
+    def tail_so_far(self, output: UnitOutput | None) -> str:
+        """Return the end of a unit's output, although more may be on its way."""
+        if output is None or not output.complete.is_set():
+            output = UnitOutput()
+            output.opening, output.own, output.is_first = self._opening, self._current, self._is_first
+        return output.tail()
 
     def feed(self, data: bytes) -> bytes:
         """Return the output without its marks."""

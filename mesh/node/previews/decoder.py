@@ -89,7 +89,7 @@ class FrameDecoder:
         self._used_at = trio.current_time()
         if not answers:
             fate = "took too long" if timeout.cancelled_caught else process.fate
-            last_line = process.log.strip().rpartition("\n")[2][:200]
+            last_line = process.outputs.tail_so_far(None).strip().rpartition("\n")[2][:200]
             raise PreviewFailed(reason=f"the decoder {fate}{last_line and f': {last_line}'}")
         if isinstance(answers[0], WriteFailed):
             raise PreviewFailed(reason=answers[0].reason.rstrip("."))

@@ -54,7 +54,7 @@ from mesh.node.rendering.installed import Installed, announced_cards
 from mesh.node.rendering.merging import merge_sums
 from mesh.node.rendering.renderer_counts import Gauges, RendererCounts
 from mesh.node.rendering.scene_folders import SceneFolders
-from mesh.node.rendering.storing import ResultStorer, ended
+from mesh.node.rendering.storing import ResultStorer, ended, failure_log
 from mesh.node.rendering.whole_logs import WholeLogs
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
@@ -511,11 +511,12 @@ class RenderExecutor:
     async def _report(self, news: EngineFailed, running: RunningAttempt) -> None:
         if self.failure_delay:
             await trio.sleep(self.failure_delay)
-        if not (news.scene_needs or news.unit_needs) and await self._room.explains(news.reason + news.log):
+        tail = await failure_log(news)
+        if not (news.scene_needs or news.unit_needs) and await self._room.explains(news.reason + tail):
             if self._running.pop(news.attempt, None) is not None:
                 self._answer(running.failed(news.reason, unstored=True))
             return
-        log = await self._storer.put_log(news.log.encode())
+        log = await self._storer.put_log(tail.encode())
         if self._running.pop(news.attempt, None) is not None:
             self._logs.keep(running.job, running.unit, log, news.output, has_failed=True)
             self._answer(

@@ -7,9 +7,11 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+import trio
+
 from mesh.blocks.disk import disk_fault
 from mesh.blocks.errors import DiskFault
-from mesh.engines.hosting.events import EngineDone
+from mesh.engines.hosting.events import EngineDone, EngineFailed
 from mesh.engines.hosting.renderer import discard
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest
@@ -20,6 +22,9 @@ from mesh.node.storage.blob_writer import BlobNotStored, Outcome
 from mesh.node.storage.disk import NodeDisk
 from mesh.node.storage.free_space import FreeSpaceMonitor
 from mesh.wire.effects import Attempt, RenderDone, RenderEnded, RenderFailed
+
+_OUTPUT_SECONDS = 1.0
+"""How long the report of a failure waits for the end of its output."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,6 +99,15 @@ class ResultStorer:
             running.build,
             news.reuse,
         )
+
+
+async def failure_log(news: EngineFailed) -> str:
+    """Return the end of a failed attempt's output. It comes through another pipe than the failure, and may arrive later."""
+    if news.output is not None:
+        with trio.move_on_after(_OUTPUT_SECONDS):
+            await news.output.complete.wait()
+            return news.output.tail()
+    return news.log
 
 
 def _phases(news: EngineDone, running: RunningAttempt) -> UnitPhases:
