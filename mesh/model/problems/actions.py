@@ -72,6 +72,11 @@ class JobRef:
         label, options, change = _LIFTS[restriction]
         return self._button(label, ("edit", *options), "change", change)
 
+    def start_after(self, jobs: Sequence[JobId]) -> Action:
+        """Replace all jobs that it comes after."""
+        options = ("edit", "--after", ",".join(map(short, jobs)))
+        return self._button("Use New Version", options, "change", {"after": [job.hex() for job in jobs]})
+
     def prioritize(self, priority: int) -> Action:
         options = ("edit", "--priority", str(priority))
         return self._button("Raise Priority", options, "change", {"priority": priority})
@@ -110,6 +115,10 @@ class JobRef:
 
     def logs(self) -> Action:
         return self.for_anyone().command("logs", role=FixRole.VIEWER)
+
+    def frame_log(self, frame: int) -> Action:
+        action = self.for_anyone().command("logs", str(frame), role=FixRole.VIEWER)
+        return replace(action, name="frame-log")
 
     def collect(self) -> Action:
         return self.for_anyone().command("collect")

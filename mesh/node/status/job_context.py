@@ -55,6 +55,8 @@ class JobContext:
     """Returns why a machine cannot write to a disk that is not full."""
     cut_off: Callable[[JobView], Sequence[NodeId]] = lambda _view: ()
     """Returns the machines that can render a job, if this node can connect to none of them."""
+    newer_versions: Callable[[JobId], Sequence[JobId]] = lambda _job: ()
+    """Returns the later versions of a job's shot. The newest comes last."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

@@ -121,6 +121,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         expired_role=partial(expired_role, node),
         unwritable=partial(unwritable_cause, node),
         cut_off=partial(_cut_off, node),
+        newer_versions=node.jobs.graph.newer_versions,
     )
 
 

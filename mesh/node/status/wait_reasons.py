@@ -125,6 +125,15 @@ def _after(context: JobContext, view: JobView) -> Problem:
     if other is None:
         return job_dependencies.after_unknown(job, before=JobRef(awaited, ""))
     before = context.ref(other)
+    if other.state in _STOPPED and (newer := _newer_version(context, view, other)):
+        return job_dependencies.after_old_version(
+            job,
+            tuple(dict.fromkeys((*_other_dependencies(context, view, awaited), newer.job))),
+            before=before,
+            has_failed=other.state is JobState.FAILED,
+            newer=context.ref(newer),
+            is_done=newer.state is JobState.DONE,
+        )
     if other.state is JobState.CANCELLED:
         return job_dependencies.after_cancelled(job, before=before)
     if other.state is JobState.FAILED:
@@ -136,6 +145,29 @@ def _after(context: JobContext, view: JobView) -> Problem:
     else:
         return job_dependencies.after_running(job, before=before, progress=progress_in_words(other))
     return waiting(job, before=before, cause=cause)
+
+
+def _newer_version(context: JobContext, view: JobView, stopped: JobView) -> JobView | None:
+    """Return the version that `view` can wait for instead.
+
+    As for a request, a failed job gives up its place only to a version that has all of its frames. Otherwise a retry is the fix.
+    """
+    versions = [
+        version
+        for version in filter(None, map(context.job, context.newer_versions(stopped.job)))
+        if version.state is not JobState.CANCELLED and view.job not in (version.job, *version.after)
+    ]
+    own = stopped.manifest.frames
+    later = (version.manifest.frames for version in versions)
+    is_covered = any(frames[0] <= own[0] and own[-1] <= frames[-1] for frames in later)
+    return versions[-1] if versions and (is_covered or stopped.state is JobState.CANCELLED) else None
+
+
+def _other_dependencies(context: JobContext, view: JobView, replaced: JobId) -> list[JobId]:
+    """An edit replaces the whole list, so a fix must name the other jobs again."""
+    known = filter(None, map(context.job, view.after))
+    done = [other.job for other in known if other.state is JobState.DONE]
+    return [*done, *(job for job in view.waits.after if job != replaced)]
 
 
 def _awaited(context: JobContext, view: JobView) -> tuple[JobId, JobView | None]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 import time
 from dataclasses import replace
+from pathlib import Path
 from unittest.mock import patch
 
 from mesh.engines.options import pack
@@ -22,6 +23,7 @@ from tests.problems.job_steps import (
     shrink_disks,
     status_of,
     submit_sleeping,
+    wait_for_problem,
 )
 from tests.problems.lab import Lab, until
 from tests.problems.machine_steps import restart
@@ -78,6 +80,38 @@ def after_a_paused_and_a_cancelled_job(lab: Lab) -> Situation:
     paused, cancelled = lab.submit("--paused"), lab.submit("--paused")
     job = lab.submit("--after", f"{paused},{cancelled}")
     lab.mesh("cancel", cancelled)
+    return Situation(job)
+
+
+def _update(lab: Lab, submit: tuple[object, ...]) -> None:
+    """Change the scene of a shot, and submit its next version."""
+    Path(str(submit[1])).write_text("2")
+    lab.mesh(*submit, "--update")
+
+
+@case(kinds.after_old_version)
+def after_a_failed_job_whose_scene_was_repaired(lab: Lab) -> Situation:
+    lab.break_frames(2)
+    first, submit = lab.submit("--paused"), lab.last_submit
+    second = lab.submit("--after", first)
+    lab.mesh("resume", first)
+    lab.wait_for_state(first, JobState.FAILED)
+    lab.break_frames()
+    _update(lab, submit)
+    wait_for_problem(lab, second, kinds.after_old_version.name, DESK)
+    until(lambda: status_of(lab, second).problems[0].facts["is_done"], lab.client().jobs)
+    return Situation(second)
+
+
+@case(kinds.after_old_version)
+def after_a_paused_job_and_a_cancelled_version(lab: Lab) -> Situation:
+    paused, first, submit = lab.submit("--paused"), lab.submit("--paused"), lab.last_submit
+    job = lab.submit("--after", f"{paused},{first}")
+    lab.mesh("cancel", first)
+    _update(lab, submit)
+    problem = wait_for_problem(lab, job, kinds.after_old_version.name, DESK)
+    assert problem.fixes[0].request.body == {"after": [paused, problem.facts["newer"]]}
+    until(lambda: status_of(lab, job).problems[0].facts["is_done"], lab.client().jobs)
     return Situation(job)
 
 

@@ -5,8 +5,10 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 
+from mesh.model.ids import JobId
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
@@ -68,6 +70,21 @@ def after_cancelled(job: JobRef, *, before: JobRef) -> Words:
     """The job starts after another, which is cancelled."""
     sentence = f"it starts after {before.label}, which is cancelled"
     return Words(f"Waits for cancelled job {before.name}", sentence, (start_anyway(job),))
+
+
+@kind("job-after-old-version", Outlook.NEEDS_PERSON, Topic.WAITING)
+def after_old_version(
+    job: JobRef, after: Sequence[JobId], *, before: JobRef, has_failed: bool, newer: JobRef, is_done: bool
+) -> Words:
+    """The job starts after another, which has failed or is cancelled, and whose shot has a newer version."""
+    ended = "has failed" if has_failed else "is cancelled"
+    version = f"a newer version, {newer.label}, {'is done' if is_done else 'was submitted'}"
+    fixes = (
+        job.start_after(after).offer("Start after the newer version"),
+        job.lift("after").offer("Or start this job anyway"),
+    )
+    sentence = f"it starts after {before.label}, which {ended}, but {version}"
+    return Words(f"Waits for an old version of {before.name}", sentence, fixes)
 
 
 @kind("job-after-unknown", Outlook.NEEDS_PERSON, Topic.WAITING)
