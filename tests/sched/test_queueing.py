@@ -58,6 +58,15 @@ def test_a_job_says_whose_job_has_the_node_how_far_that_is_and_that_it_will_have
     assert reason(bench, second) == f"{name}, 12 % done, 1:20 left; {TURNS}"
 
 
+def test_a_job_behind_a_long_frame_says_how_long_that_has_run_and_offers_its_log() -> None:
+    bench, first, second = behind_another()
+    bench.wait(380.0)
+    assert reason(bench, second).endswith(
+        f"{TURNS}; frame 1 of beach has been running on desk for over 6 minutes; "
+        f"see that frame's output with: mesh logs {short(first)} 1"
+    )
+
+
 def test_a_job_of_less_priority_says_so_and_how_to_change_it() -> None:
     bench, _, second = behind_another(JobPolicy(priority=4))
     assert reason(bench, second).endswith(

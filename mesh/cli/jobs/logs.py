@@ -65,8 +65,8 @@ class _Logs(MeshCommand):
 def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_json: bool) -> None:
     """Show a job's render attempts and their logs.
 
-    Without FRAME, this lists every failed attempt. With FRAME, it lists all attempts at that frame, including those that are
-    running. JOB is a job's name, its ID or a prefix of its ID.
+    Without FRAME, this lists every failed attempt, and names the running frames. With FRAME, it lists all attempts at that frame,
+    including those that are running. JOB is a job's name, its ID or a prefix of its ID.
 
     A running frame's output is shown from any machine. The end of each log is stored with the job. The whole log stays on the
     machine that rendered the frame, for as long as it has room. If that machine cannot send it, --full shows the stored end.
@@ -94,6 +94,7 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
             what = f"Frame {frame}" if frame is not None else "Nothing"
             verb = "has no finished attempt yet" if frame is not None else "has failed"
             click.echo(f"{what} of {status.name} ({status.short}) {verb}.")
+            _point_to_running(status, listed.running)
             return
         lines = 0 if full else lines
         # Whole logs may differ although their stored ends are the same.
@@ -111,6 +112,14 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
             again = f". Retry the failed frames with: {job_command(status, 'retry')}"
             hint = again if status.frames_failed else ""
             click.echo(f"\n{plural(failed, 'failed attempt')}{hint or '; no frame has failed permanently.'}")
+            _point_to_running(status, listed.running)
+
+
+def _point_to_running(status: JobStatus, running: tuple[RunningEntry, ...]) -> None:
+    """A frame that hangs has not failed, but its output usually has the cause."""
+    for one in running:
+        command = command_line(("logs", status.short, str(one.frame), "--follow"))
+        click.echo(f"{running_line(one)}. See its output with: {command}")
 
 
 def _alike(tried: tuple[AttemptEntry, ...]) -> list[list[AttemptEntry]]:

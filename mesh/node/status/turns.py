@@ -7,10 +7,12 @@ from mesh.model.problems.problem import Problem
 from mesh.model.words import listed, plural
 from mesh.node.status.job_context import MAX_NAMED, JobContext, progress_in_words
 from mesh.node.status.obstacles import obstacle_list
-from mesh.sched.view_types import JobView, QueueView
+from mesh.sched.view_types import ActivityView, JobView, QueueView
 
 TURN_KINDS = (kinds.queued.name, kinds.awaits_turn.name)
 """The problems that only say that other jobs go first."""
+_LONG_SECONDS = 15
+"""A frame that has run for less time is no reason to read its log."""
 
 
 def turn_problem(context: JobContext, view: JobView) -> Problem | None:
@@ -31,11 +33,36 @@ def _behind(context: JobContext, view: JobView) -> Problem | None:
     greatest = max((other.priority for other in others), default=0)
     if others:
         reasons.append(_rule(view, others, greatest))
+    log = None
+    if longest := _longest_frame(behind, others):
+        other, activity = longest
+        frame, machine = activity.unit.frame, context.node_name(activity.node)
+        age = _rough_age(activity.age)
+        reasons.append(f"frame {frame} of {other.manifest.name} has been running on {machine} for over {age}")
+        log = context.ref(other).frame_log(frame)
     idle = obstacle_list(context, view, behind.idle)
     if not (reasons or idle):
         return None
     outranked_by = greatest if greatest > view.priority else 0
-    return kinds.awaits_turn(context.ref(view), reasons=tuple(reasons), outranked_by=outranked_by, idle=idle)
+    return kinds.awaits_turn(
+        context.ref(view), log, reasons=tuple(reasons), outranked_by=outranked_by, idle=idle
+    )
+
+
+def _longest_frame(behind: QueueView, others: list[JobView]) -> tuple[JobView, ActivityView] | None:
+    """Return the frame that has occupied one of the machines for longest, because it may hang."""
+    running = (
+        (other, activity)
+        for other in others
+        for activity in other.activities
+        if activity.node in behind.nodes and activity.age > _LONG_SECONDS
+    )
+    return max(running, key=lambda pair: pair[1].age, default=None)
+
+
+def _rough_age(seconds: float) -> str:
+    """The words change only once a minute, because each change is sent to every view."""
+    return plural(int(seconds // 60), "minute") if seconds >= 60 else f"{_LONG_SECONDS} seconds"
 
 
 def _occupied(context: JobContext, behind: QueueView, others: list[JobView]) -> str:

@@ -96,3 +96,14 @@ def machine_is_working_on_another_job(lab: Lab) -> Situation:
     first = lab.submit(frames="1", hangs=True, on=RACK)
     lab.wait_for_state(first, JobState.RUNNING)
     return Situation(lab.submit(frames="4"), otherwise=lambda: lab.mesh("cancel", first, on=RACK))
+
+
+@case(kinds.awaits_turn)
+def a_frame_of_another_job_hangs(lab: Lab) -> Situation:
+    lab.break_frames(1)
+    first = lab.submit(frames="1", hangs=True, on=RACK)
+    lab.wait_for_state(first, JobState.RUNNING)
+    job = lab.submit(frames="4")
+    until(lambda: "on rack for over 1 minute" in status_of(lab, job).waiting, lab.client().jobs)
+    assert f"mesh logs {status_of(lab, first).short} 1 --follow" in lab.mesh("logs", first)
+    return Situation(job, otherwise=lambda: lab.mesh("cancel", first, on=RACK))

@@ -99,7 +99,8 @@ def frame_stalled(job: JobRef, rendered: JobRef, *, frame: int, machine: str) ->
     sentence = f"{place}frame {frame} has shown no progress for over {minutes}, and is still running"
     limit = rendered.limit_frame_time(_PROPOSED_HOURS).offer("Set how long a frame may take")
     message = f"{sentence}. To set how long a frame may take, run `{limit.command}`"
-    return Words(f"Frame {frame} shows no progress", sentence, (limit,), message)
+    log = rendered.frame_log(frame).offer("See its output")
+    return Words(f"Frame {frame} shows no progress", sentence, (limit, log), message)
 
 
 @kind("job-outdated", Outlook.NEEDS_PERSON, Topic.OUTDATED)
