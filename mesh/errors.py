@@ -229,9 +229,9 @@ class MeshError(Exception):
 
     def without_option_advice(self) -> str:
         """Return the message for work that the node does by itself, where there is no command to give options to."""
-        _, _, remedy = self._template().partition(". ")
-        has_options = re.search(r"(?<![\w-])--?[a-z{]|\{flag\}|`mesh collect", remedy)
-        return self.statement_and_remedy()[0] if has_options else str(self)
+        statement, _, remedy = self._template().partition(". ")
+        has_options = any(part.option for part in marked(remedy, **self.details).parts)
+        return str(marked(statement, **self.details)) if has_options else str(self)
 
     def _template(self) -> str:
         return " ".join(inspect.getdoc(type(self)).split())  # type: ignore[union-attr]

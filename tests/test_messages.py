@@ -65,6 +65,7 @@ OTHER_PROGRAMS = {
     "jobs/inputs/checkouts/git.py": 2,
     "media/frames.py": 1,
     "packages/verifying/schemas.py": 1,
+    "render/output.py": 1,
     "scenes/panorama.py": 1,
 }
 """How many expressions of each file read what Blender, git or a library has reported."""
