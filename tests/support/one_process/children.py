@@ -43,6 +43,7 @@ class FiberRenderer(Renderer):
         super().__init__(*arguments)
         os.environ[CACHE] = self._starter._environment[CACHE]
         self._child = RendererChild(None, None, None)
+        self._child._log = SimpleNamespace(write=self.outputs.feed, flush=lambda: None)
         self._to_child, self._requests = trio.open_memory_channel(math.inf)
         self._to_host, self._answers = trio.open_memory_channel(math.inf)
         self._child.say = self._to_host.send_nowait
