@@ -63,7 +63,9 @@ def notice_of(problem: Problem, name: str | None = None) -> Notice:
 
 def identity(problem: Problem) -> Hashable:
     """What stays the same while a problem lasts. Its sentence does not, because it may count seconds."""
-    return problem.kind, problem.subject.id, problem.short, tuple(fix.command for fix in problem.fixes)
+    # The frame whose log is offered changes as the other job progresses.
+    commands = tuple(fix.command for fix in problem.fixes if fix.action != "frame-log")
+    return problem.kind, problem.subject.id, problem.short, commands
 
 
 class NewProblems:
