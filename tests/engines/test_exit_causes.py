@@ -87,3 +87,11 @@ def test_a_blender_that_was_killed_in_its_test_is_not_sent_out_of_the_sandbox(tm
     prober = Mock(sandboxed=True, **{"outside.return_value.ask.return_value": {"version": Answer("4.5")}})
     assert BlenderProber.why_not_started(prober, killed) == killed.error
     assert "sandbox" not in BlenderProber._blame(prober, "devices", killed)
+
+
+@pytest.mark.parametrize(("path", "is_evidence"), [("/etc/locale.alias", False), ("/etc/licence", True)])
+def test_a_file_that_successful_runs_are_refused_too_is_no_evidence(path, is_evidence):
+    message = explain_failure(
+        "own", "It failed.", ExitCause.ERROR, ["cleanup"], [path], is_sandboxed=True, has_lost_files=True
+    )
+    assert ("sandbox" in message) == is_evidence

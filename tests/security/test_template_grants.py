@@ -142,14 +142,19 @@ def test_each_template_gets_exactly_its_own_grants(
 
 def test_a_failure_names_the_setting_only_in_the_sandbox(tmp_path: Path) -> None:
     tables = {"plain": {"run": RUN}, "open": {"run": RUN, "sandbox": False}}
-    scenes = (f"import os; os.listdir('{tmp_path}')", f"open('{tmp_path}/new', 'w')", "exit('é' * 2000)", "")
+    read = f"import os; os.listdir('{tmp_path}')"
+    hides_refusal = f"try: {read}\nexcept OSError: exit('é' * 2000)"
+    scenes = (read, f"open('{tmp_path}/new', 'w')", hides_refusal, "")
 
-    *failures, unconfined = render_each(tmp_path, tables, [*(("plain", one) for one in scenes), ("open", "")])
+    *failures, unrefused, unconfined = render_each(
+        tmp_path, tables, [*(("plain", one) for one in scenes), ("open", "")]
+    )
 
     assert failures[0].startswith(f"The sandbox refused to read {tmp_path}: add that to `read`")
     assert failures[1].startswith("The sandbox probably refused") and "`write`, or set" in failures[1]
     assert all(b"`sandbox = false` under [engines.command.plain]" in one.encode()[:1000] for one in failures)
     assert "wrote no .txt file" in unconfined and "sandbox" not in unconfined
+    assert "wrote no .txt file" in unrefused and "sandbox" not in unrefused
 
 
 def test_private_folders_stay_hidden_inside_a_system_folder(

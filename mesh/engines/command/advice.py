@@ -80,7 +80,8 @@ def explain_failure(
         return f"{cut_to_bytes(reason, _MAX_REASON_BYTES)} {_MEMORY_ADVICE}"
     if not is_sandboxed:
         return reason
-    return advice(template, reason, lines, refused, is_suspect=has_lost_files or cause is ExitCause.REFUSAL)
+    has_evidence = has_lost_files and not all(map(_HARMLESS.search, refused))
+    return advice(template, reason, lines, refused, is_suspect=has_evidence or cause is ExitCause.REFUSAL)
 
 
 def advice(
