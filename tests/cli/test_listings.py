@@ -202,7 +202,7 @@ def test_the_attempts_at_a_job_are_shown_with_the_last_words_of_those_that_faile
     outcome = mesh("logs", "triangle", "2", "--lines", "2")
     assert outcome.out.splitlines() == [
         "frame 2 failed on render2 (before the last retry): the renderer was ended by SIGKILL",
-        "    ... 28 earlier lines omitted; --lines 0 shows all",
+        "    ... 28 earlier lines omitted; --lines 0 shows them",
         "    line 29",
         "    line 30",
         "",

@@ -45,7 +45,7 @@ def test_who_is_at_a_frame_is_told_with_what_its_renderer_writes(mesh: Mesh, beg
     begun.looks = [AttemptList((), (HALF, replace(OPENING, start=20, node="render2", words="")))]
     assert mesh("logs", "triangle", "2", "--lines", "1").out.splitlines() == [
         "frame 2 is running on render1, 50 %",
-        "    ... 1 earlier line omitted; --lines 0 shows all",
+        "    ... 1 earlier line omitted; --lines 0 shows them",
         "    line 2",
         "frame 2, buckets 20-39 of 40, is running on render2, opening the scene",
         "    reading textures",

@@ -148,7 +148,7 @@ def _print_attempts(
     text, note = _whole_log(client, job, attempt) if full else (_log(client, job, attempt), "")
     if note:
         click.echo(f"{note} This is its stored end:")
-    elif not full and not lines and attempt.log_id and _may_be_cut(text):
+    elif not full and attempt.log_id and _may_be_cut(text):
         command = command_line(("logs", short(bytes.fromhex(job)), str(attempt.frame), "--full"))
         click.echo(f"    ... this is the end of the log. For all of it, run: {command}")
     if shown := last_lines(text, lines):
@@ -163,7 +163,7 @@ def last_lines(text: str, lines: int) -> list[str]:
     """The last `lines` lines, after a note of how many are omitted. 0 returns all lines."""
     found = text.splitlines()
     if lines and len(found) > lines:
-        found[:-lines] = [f"... {plural(len(found) - lines, 'earlier line')} omitted; --lines 0 shows all"]
+        found[:-lines] = [f"... {plural(len(found) - lines, 'earlier line')} omitted; --lines 0 shows them"]
     return found
 
 
