@@ -40,7 +40,11 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
             return (
                 f"{who} {'runs' if singular else 'run'} a release without {lacking_features(context, view)}"
             )
-        case Obstacle.ENGINE | Obstacle.BUILD if manifest.engine == "command":
+        case Obstacle.ENGINE if manifest.engine == "command":
+            # A machine that was started with --no-render announces no template, although it may have this one.
+            template, does = manifest.build.partition(" ")[0], "does" if singular else "do"
+            return f"{who} {does} not render or {does} not offer the command template {template}"
+        case Obstacle.BUILD if manifest.engine == "command":
             template = manifest.build.partition(" ")[0]
             return f"{who} {'does' if singular else 'do'} not offer the command template {template}"
         case Obstacle.ENGINE:
