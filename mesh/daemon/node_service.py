@@ -34,17 +34,18 @@ from mesh.engines.registry import engine
 from mesh.errors import MeshError
 from mesh.identity.roles import Right
 from mesh.jobs.shots.history import ShotHistory
+from mesh.model.delivery import DeliveryState
 from mesh.model.expected import ExpectedJob
 from mesh.model.features import SUPPORTED, feature_names
 from mesh.model.frames import format_frames
 from mesh.model.ids import Digest, JobId, NodeId, short
 from mesh.model.manifest import Manifest
-from mesh.model.problems.problem import Problem
+from mesh.model.problems.problem import Problem, Topic
 from mesh.model.requests import RequestKind
 from mesh.model.site_status import SitesCheck, SitesStatus
 from mesh.model.start_time import absolute_start
 from mesh.model.status import EventStatus, JobStatus, MeshStatus
-from mesh.model.status_problems import without_obsolete_problems
+from mesh.model.status_problems import problem_of, with_problem, without_obsolete_problems
 from mesh.model.words import listed
 from mesh.node.errors import JobTooNew, MayNotSubmit, UnknownFrame, UnknownJob
 from mesh.node.loading import load_module
@@ -317,7 +318,11 @@ class NodeService:
             return ResultPage(0, (), self.requests.status(request))
         self._node.feed(sched.Watch(job))
         page = result_page(self._node, self._understood(job), after)
-        return replace(page, status=without_obsolete_problems(self.previews.describe(page.status)))
+        status = self.previews.describe(page.status)
+        if status.delivery is DeliveryState.HELD:  # only this machine may know the reason
+            reason = problem_of(self.deliveries.describe(status), Topic.DELIVERY)
+            status = with_problem(status, Topic.DELIVERY, reason)
+        return replace(page, status=without_obsolete_problems(status))
 
     def attempts(self, job: JobId, frame: int | None) -> AttemptList:
         """All tries at one frame, failed ones first, or every failed try; and those under way. Raises UnknownFrame."""

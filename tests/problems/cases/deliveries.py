@@ -42,6 +42,11 @@ def render_onto_troubled_drive(lab: Lab, trouble: str) -> tuple[str, str, Callab
     return job, str(drive.mount), end
 
 
+def _kinds_for_collect(lab: Lab, job: str) -> list[str]:
+    """`mesh collect` reads the status that comes with the results."""
+    return [problem.kind for problem in lab.client().results(job, 0).status.problems]
+
+
 def _another_folder(lab: Lab) -> dict[str, Path]:
     return {"FOLDER": lab.farm.new_folder("local")}
 
@@ -52,6 +57,7 @@ def a_file_has_the_name_of_the_folder(lab: Lab) -> Situation:
     shutil.rmtree(file.parent)
     file.parent.touch()
     lab.mesh("resume", job)
+    until(lambda: kinds.cannot_write.name in _kinds_for_collect(lab, job), lab.client().jobs)
     return Situation(job, otherwise=file.parent.unlink, values=_another_folder(lab))
 
 
