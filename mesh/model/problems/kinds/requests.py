@@ -5,6 +5,7 @@
 
 from __future__ import annotations
 
+from mesh.errors import marked
 from mesh.model.problems.actions import JobRef, look_at
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
@@ -92,7 +93,8 @@ def after_stopped(job: JobRef, *, before: JobRef, has_failed: bool) -> Words:
     sentence = (
         f"it waits for {before.name}, which {ended}. It starts when {before.name} has been rendered again"
     )
-    fixes = (advice(f"Render {before.name} again"), start_anyway(job))
+    again = marked("Repeat the command that submitted {name}, with --update", name=before.name)
+    fixes = (advice(again), start_anyway(job))
     return Words(f"Waits for {state} job {before.name}", sentence, fixes, _with_start_anyway(sentence, job))
 
 
