@@ -1,6 +1,7 @@
 """The web page: what its feed sends and, if Node.js is installed, what its code makes of that for an admin and a viewer."""
 
 import json
+import re
 
 import trio
 
@@ -76,6 +77,7 @@ def shows(lab, machine, problem):
     assert problem.subject.name.lower() in drawn["text"].lower()
     assert problem.is_routine or _OUTLOOKS[problem.outlook] in drawn["text"]
     assert problem.subject.kind != SubjectKind.JOB or problem.subject.name in drawn["links"]
+    assert not re.search(r"Start Anyway\s*Start it anyway", drawn["text"]), "a text repeats its button"
     assert drawn["buttons"] == [fix.label for fix in problem.fixes if _is_button(fix)]
     for fix in problem.fixes:
         needs_terminal = bool(fix.command) and not _is_button(fix) and fix.text not in drawn["links"]

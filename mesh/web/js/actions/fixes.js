@@ -52,7 +52,7 @@ function describeFix(fix, subject) {
   const text = target.id === subject.id ? `${fix.text}.` : `${fix.text} (${target.name}).`;
   if (request && isButton(fix)) {
     const onclick = () => press(fix, request, target).catch(showFailure);
-    return [h("button", { type: "button", onclick }, fix.label), h("span", {}, text)];
+    return [h("button", { type: "button", onclick }, fix.label), !repeatsLabel(text, fix.label) && h("span", {}, text)];
   }
   if (request && role !== "owner") {
     return h("span", {}, `${text} `, h("span.muted", {}, `${WHO[role]} can do this on ${session.node_name}.`));
@@ -63,6 +63,17 @@ function describeFix(fix, subject) {
   const replace = fix.asks && `, with your own value for ${fix.asks}`;
   const where = `Run this in a terminal on ${fix.where || session.node_name}${replace}:`;
   return [h("span", {}, `${fix.text}. `, h("span.muted", {}, where)), h("pre.command", {}, fix.command)];
+}
+
+/**
+ * Whether a text adds nothing to its button, as "Or start it anyway." beside "Start Anyway".
+ * @param {string} text
+ * @param {string} label
+ */
+function repeatsLabel(text, label) {
+  const known = new Set([...label.toLowerCase().split(" "), "or", "it", "them", "the", "this", "job"]);
+  const words = text.toLowerCase().replace(/\.$/, "").split(" ");
+  return words.every((word) => known.has(word));
 }
 
 /**
