@@ -15,6 +15,7 @@ from mesh.node.writes import BackgroundWrites
 from mesh.sites import events as sites
 from mesh.wire.effects import (
     Compare,
+    FailRender,
     MergeSums,
     Notify,
     Persist,
@@ -73,6 +74,8 @@ class EffectDispatcher:
                 self._rendering.render(effect)
             case StopRender():
                 self._rendering.stop(effect)
+            case FailRender():
+                self._rendering.fail(effect)
             case Shorten():
                 self._rendering.shorten(effect)
             case MergeSums():

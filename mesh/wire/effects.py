@@ -376,6 +376,16 @@ class StopRender:
 
 
 @dataclass(frozen=True, slots=True)
+class FailRender:
+    """End the attempt's renderer. Answered by RenderFailed with the renderer's log, if one is working on the attempt."""
+
+    job: JobId
+    unit: Unit
+    attempt: Attempt
+    reason: str
+
+
+@dataclass(frozen=True, slots=True)
 class Compare:
     """Audit a result: check whether two blobs on this disk agree on the buckets `piece`, within `tolerance`.
 
@@ -453,6 +463,7 @@ Effect = (
     | Render
     | Shorten
     | StopRender
+    | FailRender
     | Compare
     | MergeSums
     | Pin

@@ -113,7 +113,8 @@ def test_a_hung_frame_fails_on_each_machine_in_turn_and_leaves_no_process(nodes,
     job = until(client, "hung", lambda job: job.state is JobState.FAILED)
     assert job.frames_done == 2
     assert sorted(job.failures) == [
-        f"frame 2 on {name}: it took longer than the frame timeout of 2s" for name in ("ada", "bob")
+        f"frame 2 on {name}: it took longer than the frame timeout of 2s. If the frame needs longer, raise --frame-timeout"
+        for name in ("ada", "bob")
     ]
     assert "stuck here" in does(nodes["desk"], "logs", "hung", "2")
     assert not [one for one in hung if one.is_running() and one.status() != psutil.STATUS_ZOMBIE]

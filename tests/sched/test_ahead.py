@@ -16,6 +16,7 @@ from mesh.wire.effects import (
     BlobFailed,
     BlobReady,
     EventBatch,
+    FailRender,
     Fetch,
     MessageReceived,
     Persist,
@@ -93,7 +94,7 @@ def test_what_waits_in_the_engine_is_not_late_before_it_is_begun() -> None:
     assert len(given) > 2
     # The one being rendered hangs: it alone is stopped, though all were given out at the same time.
     effects = bench.wait(11.0)
-    assert [effect.attempt for effect in effects if isinstance(effect, StopRender)] == [given[0].attempt]
+    assert [effect.attempt for effect in effects if isinstance(effect, FailRender)] == [given[0].attempt]
 
 
 def test_a_disk_that_does_not_keep_up_holds_rendering_back_unless_results_are_small() -> None:

@@ -13,6 +13,7 @@ from mesh.wire.copies import CopyPixels, CopyScene, SceneCopied
 from mesh.wire.effects import (
     BlobFailed,
     BlobReady,
+    FailRender,
     Persist,
     Render,
     RenderFailed,
@@ -59,11 +60,13 @@ def test_a_unit_without_progress_is_stopped_and_counts_as_failed() -> None:
     first = bench.render()
     bench.wait(8.0)
     bench.tell(RenderProgress(job, first.unit, first.attempt, 0.25))
-    assert not [effect for effect in bench.wait(9.0) if isinstance(effect, StopRender)]
-    assert [effect for effect in bench.wait(2.0) if isinstance(effect, StopRender)]
+    assert not [effect for effect in bench.wait(9.0) if isinstance(effect, FailRender)]
+    assert [effect for effect in bench.wait(2.0) if isinstance(effect, FailRender)]
+    # The engine does not answer
+    assert [effect for effect in bench.wait(10.0) if isinstance(effect, StopRender)]
     view = bench.machine.views.job(job)
     assert view is not None
-    assert view.failures[0].reason == "no progress for 10 s"
+    assert view.failures[0].reason.startswith("no progress for 10 s.")
 
 
 def test_a_unit_is_not_late_while_its_scene_is_seen_to_be_opened() -> None:
@@ -74,11 +77,11 @@ def test_a_unit_is_not_late_while_its_scene_is_seen_to_be_opened() -> None:
     for _ in range(20):
         bench.wait(8.0)
         bench.tell(RenderWorking(first.job, first.unit, first.attempt))
-    assert not [effect for effect in bench.effects if isinstance(effect, StopRender)]
+    assert not [effect for effect in bench.effects if isinstance(effect, FailRender)]
     # When the engine is not seen to work any more
     bench.wait(9.0)
-    assert not [effect for effect in bench.effects if isinstance(effect, StopRender)]
-    assert [effect for effect in bench.wait(2.0) if isinstance(effect, StopRender)]
+    assert not [effect for effect in bench.effects if isinstance(effect, FailRender)]
+    assert [effect for effect in bench.wait(2.0) if isinstance(effect, FailRender)]
 
 
 def test_a_node_alone_does_not_wake_up_for_news_that_nobody_waits_for() -> None:

@@ -6,7 +6,7 @@ import pytest
 
 from mesh.node.presence.suspend import SuspendDetector
 from mesh.sched.config import SchedConfig
-from mesh.wire.effects import StopRender
+from mesh.wire.effects import FailRender, StopRender
 from tests.support.sched_bench import Bench
 from tests.support.soak import few
 from tools.sim.farm import manifest
@@ -28,7 +28,7 @@ def test_a_unit_during_which_the_clock_leapt_has_not_failed() -> None:
     job = bench.submit(manifest(frames=1, buckets=4))
     bench.wait(10.0)
     bench.now += 3600.0
-    assert not [effect for effect in bench.wait(1.0) if isinstance(effect, StopRender)]
+    assert not [effect for effect in bench.wait(1.0) if isinstance(effect, FailRender | StopRender)]
     view = bench.machine.views.job(job)
     assert view is not None
     assert not view.failures

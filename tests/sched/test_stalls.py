@@ -18,7 +18,16 @@ from mesh.node.status.job_context import JobContext
 from mesh.node.status.stalls import stalled_frames
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerChanged, Woke
-from mesh.wire.effects import Render, RenderDone, RenderProgress, RenderWorking, Send, SendFailed, StopRender
+from mesh.wire.effects import (
+    FailRender,
+    Render,
+    RenderDone,
+    RenderFailed,
+    RenderProgress,
+    RenderWorking,
+    Send,
+    SendFailed,
+)
 from mesh.wire.ledger import JobSummary
 from mesh.wire.stealing import StealGrant, WorkReturned
 from tests.support.sched_bench import A, Bench
@@ -56,8 +65,10 @@ def compute(bench, render, seconds):
     """Return whether the unit is still running after its renderer has computed for so long."""
     for _ in range(round(seconds / MINUTE)):
         bench.tell(RenderWorking(render.job, render.unit, render.attempt))
-        if StopRender(render.job, render.unit, render.attempt) in bench.wait(MINUTE):
-            return False
+        for effect in bench.wait(MINUTE):
+            if isinstance(effect, FailRender) and effect.attempt == render.attempt:
+                bench.tell(RenderFailed(effect.job, effect.unit, effect.attempt, effect.reason))
+                return False
     return True
 
 
@@ -85,7 +96,7 @@ def test_a_frame_timeout_replaces_those_limits_but_does_not_protect_a_renderer_t
 
     assert compute(bench, bench.render(), 7 * HOUR) and stalled_for(bench) == [0]
     bench.wait(10 * MINUTE)
-    assert bench.machine.views.job(job).failures[0].reason == "no progress for 600 s"
+    assert bench.machine.views.job(job).failures[0].reason.startswith("no progress for 600 s.")
 
 
 def test_a_shot_has_the_warning_of_its_bake():

@@ -26,6 +26,7 @@ from mesh.wire.effects import (
     Compared,
     DropBlob,
     Effect,
+    FailRender,
     Fetch,
     MergeSums,
     Persist,
@@ -169,6 +170,10 @@ class FarmWorld:
                     rendering.stop = min(rendering.stop, max(stop, unit.start + rendering.done + in_progress))
             case StopRender():
                 self._dequeue(simulation, host, effect.attempt)
+            case FailRender(job, unit, attempt, reason):
+                if attempt in self._engine(host):
+                    self._dequeue(simulation, host, attempt)
+                    simulation.deliver(host, RenderFailed(job, unit, attempt, reason))
             case Persist():
                 self._persist(host, effect)
             case Compare():

@@ -106,7 +106,7 @@ def long_opening(seed: int, nodes: int, log: Log | None, check_every: int) -> Fi
     sim_farm.check_results(job, job_manifest)
     failed = [event for _, _, event in sim_farm.notifications(UnitFailed) if isinstance(event, UnitFailed)]
     assert failed, "the hung renderer was not reported"
-    assert {(event.node, event.reason) for event in failed} == {
+    assert {(event.node, event.reason.partition(".")[0]) for event in failed} == {
         (sim_farm.node(hung), f"no progress for {PATIENCE:.0f} s")
     }
     settle(sim_farm, job)

@@ -63,6 +63,7 @@ from mesh.system import files
 from mesh.wire.effects import (
     Attempt,
     EventBatch,
+    FailRender,
     MergeFailed,
     MergeSums,
     Render,
@@ -236,6 +237,11 @@ class RenderExecutor:
         if running is not None and running.started:
             # Unless the job was cancelled, its next unit may follow, so try to keep the scene open.
             self.host.stop(effect.attempt, 0.0 if self._cancelled(effect.job) else STOP_SECONDS)
+
+    def fail(self, effect: FailRender) -> None:
+        for host in self.host.lanes:
+            if host.current == effect.attempt:
+                host.abort(effect.reason)
 
     def shorten(self, effect: Shorten) -> None:
         running = self._running.get(effect.attempt)

@@ -14,6 +14,7 @@ from mesh.wire.effects import Attempt
 
 MIN_LOAD_SECONDS = 3600
 """Loading is timed separately. It can take much longer than a frame, and would start again after each timeout."""
+_ADVICE = "If the frame needs longer, raise --frame-timeout"
 
 
 class FrameTimeouts:
@@ -32,8 +33,9 @@ class FrameTimeouts:
             if not 0 < (timeout := self._timeout_of(attempt)) <= seconds:
                 continue
             if not is_loading:
-                host.abort(f"it took longer than the frame timeout of {time_span(timeout)}")
+                host.abort(f"it took longer than the frame timeout of {time_span(timeout)}. {_ADVICE}")
             elif seconds >= MIN_LOAD_SECONDS:
                 host.abort(
-                    f"the scene was still loading after {time_span(seconds)}, and the job has a frame timeout"
+                    f"the scene was still loading after {time_span(seconds)}, and the job has a frame timeout. "
+                    "If it needs longer, remove --frame-timeout"
                 )

@@ -28,6 +28,7 @@ from mesh.sched.state.work import Run
 from mesh.sched.storage.parts import PartFetcher
 from mesh.wire.effects import (
     Attempt,
+    FailRender,
     Render,
     RenderDone,
     RenderEnded,
@@ -45,13 +46,19 @@ _REPORT_SECONDS = 1.0
 _RESERVE_SLOT_SECONDS = 1.0
 """How long a slot is reserved at a time for a unit that waits for the copy of the previous result."""
 
+_LOG_SECONDS = 10.0
+"""How long the engine may take to report a stalled unit's failure."""
+
 _SLACK_SECONDS = 0.001
 """The seconds by which a look-ahead timer may fire early, because times are rounded."""
 
 
 def _stall_reason(stall: Stall, limits: StallLimits) -> str:
     if stall is Stall.ASLEEP:
-        return f"no progress for {limits.asleep:.0f} s"
+        return (
+            f"no progress for {limits.asleep:.0f} s. If the renderer needs to wait longer, raise `stall_minutes` "
+            "under [jobs] in that node's mesh.toml"
+        )
     return (
         f"no progress for {time_span(round(limits.computing))}, although the renderer was active. "
         "If the frame needs longer, set --frame-timeout"
@@ -516,14 +523,24 @@ class Runner:
         core, limits = self._core, limits_of(self._core, job)
         for run in list(job.work.runs.values()):
             if not run.queued and (stall := run.clock.stall(limits, core.now)):
-                self._stop(job, run, keep=True)
-                unit = job.layout.unit(run.start, run.original_stop)
-                self._fail(job, run, RenderFailed(job.id, unit, run.attempt, _stall_reason(stall, limits)))
+                self._end_stalled(job, run, _stall_reason(stall, limits))
+            else:
+                run.log_deadline = None
         for run in job.work.active_runs():
             self._update_overdue(job, run)
         for run in job.work.runs.values():
             clock = StallClock(core.now) if run.queued else run.clock
-            core.set_timer((SchedTimer.STALL, job.id), clock.next_check(limits, core.now))
+            core.set_timer((SchedTimer.STALL, job.id), run.log_deadline or clock.next_check(limits, core.now))
+
+    def _end_stalled(self, job: Job, run: Run, reason: str) -> None:
+        """Only the engine has the log, so it reports the failure. It cannot if the unit hangs elsewhere, as on a disk."""
+        core, unit = self._core, job.layout.unit(run.start, run.original_stop)
+        if run.log_deadline is None:
+            run.log_deadline = core.now + _LOG_SECONDS
+            core.effects.append(FailRender(job.id, unit, run.attempt, reason))
+        elif core.now >= run.log_deadline:
+            self._stop(job, run, keep=True)
+            self._fail(job, run, RenderFailed(job.id, unit, run.attempt, reason))
 
     def on_slept(self, seconds: float) -> None:
         """Shift the clocks of all runs after the machine slept, so that the sleep counts neither as a stall

@@ -76,6 +76,8 @@ class Run:
     """The engine was asked to return after its current sample."""
     is_overdue: bool = False
     """It has shown no progress for so long that nothing should wait for it."""
+    log_deadline: float | None = None
+    """If it has stalled and the engine was asked to fail it: when it fails without the renderer's log."""
     clock: StallClock = field(init=False)
 
     def __post_init__(self) -> None:
