@@ -227,3 +227,16 @@ def test_a_log_that_is_nowhere_is_said_to_be(mesh: Mesh, node: FakeService) -> N
     node.tried = [AttemptEntry(1, 0, 40, 40, "render2", 0.0, "it broke", node.keep(b"words"), False)]
     node.gone = True
     assert "    (Frame 1 is not available now" in mesh("logs", "triangle").out
+
+
+def test_logs_prints_the_same_advice_once(mesh: Mesh, node: FakeService) -> None:
+    mesh("submit", "triangle.gltf", "--frames", "1-3", "--detach")
+    reason = "It failed. If it needs a server, add the server's TCP port to `ports` under [engines.command.paint] in mesh.toml."
+    node.tried = [
+        AttemptEntry(frame, 0, 40, 40, "render2", 0.0, reason, node.keep(b"frame %d" % frame), False)
+        for frame in (1, 2, 3)
+    ]
+
+    printed = mesh("logs", "triangle").out
+    assert printed.count(reason) == 1
+    assert "frame 3 failed on render2: the same reason as for frame 1 above\n    frame 3" in printed

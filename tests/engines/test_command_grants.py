@@ -10,7 +10,7 @@ import pytest
 
 from mesh.config.paths import Paths
 from mesh.engines.command import Command, grant_values
-from mesh.engines.command.advice import remedy_for
+from mesh.engines.command.advice import advice, remedy_for
 from mesh.engines.command.templates import read_templates, template_of, write_template
 from mesh.engines.contract import NoBuild
 from mesh.engines.device_check import known_problems
@@ -157,12 +157,26 @@ def test_the_macos_profile_allows_only_the_granted_port(port: int, name: str, lo
         ("Error: Unable to connect to X server: connection failed", "needs a display"),
         ("qt.qpa.xcb: could not connect to display", "needs a display"),
         ("Gtk-WARNING: cannot open display:", "needs a display"),
+        ("bash: connect: Permission denied", "`ports`"),
+        ("ERROR: could not check out a licence: all 5 seats are in use", "nothing"),
+        ("Error: connection refused", "nothing"),
         ("Licensed under the GPL", "nothing"),
         ("Error: unknown shader", "nothing"),
     ],
 )
 def test_a_refusal_is_recognised_in_the_output(line: str, setting: str) -> None:
     assert setting in (remedy_for(line) or "nothing")
+
+
+def test_a_complaint_about_a_licence_does_not_blame_the_sandbox() -> None:
+    lines, refused = (
+        ["ERROR: could not check out a licence: all 5 seats are in use"],
+        ["/etc/ssl/openssl.cnf"],
+    )
+
+    assert advice("paint", "It failed.", lines, refused, has_ports=True) == "It failed."
+    without_ports = advice("paint", "It failed.", lines, refused, has_ports=False)
+    assert "`ports`" in without_ports and "sandbox" not in without_ports
 
 
 @pytest.mark.parametrize("folder", ["data", "data/identity"])

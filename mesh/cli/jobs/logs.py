@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+from dataclasses import replace
 
 import click
 
@@ -27,6 +28,8 @@ _LOG_SECONDS = 10.0
 """How long to wait for a log that is stored on another node."""
 _TAIL_LINES, _TAIL_BYTES = 200, 15_000
 """A stored end of about this size has probably lost its start."""
+_MAX_REPEATED = 100
+"""A longer reason has advice, and is printed once."""
 _SILENT = "(the renderer printed nothing)"
 
 
@@ -99,10 +102,11 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
         lines = 0 if full else lines
         # Whole logs may differ although their stored ends are the same.
         groups = [[attempt] for attempt in tried] if full else _alike(tried)
+        explained: dict[str, int] = {}
         for number, alike in enumerate(groups):
             if number and alike[0].failure is not None:
                 click.echo()
-            _print_attempts(client, status.job, alike, lines, full=full)
+            _print_attempts(client, status.job, _without_repetition(alike, explained), lines, full=full)
         for one in running:
             click.echo(running_line(one))
             for line in last_lines(one.words, lines):
@@ -130,6 +134,20 @@ def _alike(tried: tuple[AttemptEntry, ...]) -> list[list[AttemptEntry]]:
         key = (one.node, one.failure, one.log, one.forgiven) if whole else number
         found.setdefault(key, []).append(one)
     return list(found.values())
+
+
+def _without_repetition(alike: list[AttemptEntry], explained: dict[str, int]) -> list[AttemptEntry]:
+    """Replace a long reason that was printed already. `explained` has the first frame of each such reason."""
+    first = alike[0]
+    if first.failure is None or len(first.failure) <= _MAX_REPEATED:
+        return alike
+    if first.failure not in explained:
+        explained[first.failure] = first.frame
+        return alike
+    return [
+        replace(first, failure=f"the same reason as for frame {explained[first.failure]} above"),
+        *alike[1:],
+    ]
 
 
 def _print_attempts(

@@ -34,11 +34,16 @@ _SIGNS = (
         "add the folder to `read` or `write`",
     ),
     (
-        rf"^(?=.*\b(licen[cs]|connect|socket|network)).*({_DENIED}|fail|error|unable|not\b|unreachable)",
+        rf"^(?=.*\b(connect|socket|network|port\b)).*{_DENIED}",
         "add the server's TCP port to `ports`",
     ),
     (r"(variable|\$\w+).*(not set|unset|missing|not defined)", "add the variable to `env` or `pass_env`"),
 )
+_NO_SERVER = re.compile(
+    r"^(?=.*\b(licen[cs]|connect|socket|network)).*(denied|not permitted|fail|error|unable|not\b|unreachable)",
+    re.IGNORECASE,
+)
+"""This is no evidence of a refusal: the server may be off, or have no free seats."""
 _NO_MEMORY = re.compile(
     r"""(?i: out.of.memory | cannot\ allocate\ memory | not\ enough\ memory | \boom.kill ) | bad_alloc | MemoryError
     | ^Killed(:\ 9)?\s*$ | :\ +\d+\ Killed\b   # what shells print about their child""",
@@ -60,6 +65,11 @@ def remedy_for(line: str) -> str | None:
     return None if _HARMLESS.search(line[:_MAX_LINE]) else next(found, None)
 
 
+def may_lack_port(line: str, *, has_ports: bool) -> bool:
+    """Return whether a line is about a server, while the template allows no connection at all."""
+    return not has_ports and bool(_NO_SERVER.search(line[:_MAX_LINE]))
+
+
 def explain_failure(
     template: str,
     reason: str,
@@ -69,6 +79,7 @@ def explain_failure(
     *,
     is_sandboxed: bool,
     has_lost_files: bool,
+    has_ports: bool = False,
 ) -> str:
     """Return the message for a failed run. `has_lost_files` says that the program may have needed a file in `refused`.
 
@@ -81,17 +92,24 @@ def explain_failure(
     if not is_sandboxed:
         return reason
     has_evidence = has_lost_files and not all(map(_HARMLESS.search, refused))
-    return advice(template, reason, lines, refused, is_suspect=has_evidence or cause is ExitCause.REFUSAL)
+    is_suspect = has_evidence or cause is ExitCause.REFUSAL
+    return advice(template, reason, lines, refused, is_suspect=is_suspect, has_ports=has_ports)
 
 
 def advice(
-    template: str, reason: str, lines: Sequence[str], refused: Sequence[str], *, is_suspect: bool = True
+    template: str,
+    reason: str,
+    lines: Sequence[str],
+    refused: Sequence[str],
+    *,
+    is_suspect: bool = True,
+    has_ports: bool = False,
 ) -> str:
     """Return the message for a failure. `lines` is the program's output, and `refused` the paths that it could not read.
 
     A refusal that the program has complained about comes first, because `reason` is often only its consequence. An early
     complaint does not count, because the program has continued after it. Without a complaint, the sandbox is mentioned only
-    if it `is_suspect`.
+    if it `is_suspect`, and the program has not ended with a complaint about its server.
     """
     reason, table = cut_to_bytes(reason, _MAX_REASON_BYTES), _table(template)
     lines, refused = lines[-_LAST_LINES:], [path for path in refused if not _HARMLESS.search(path)]
@@ -104,7 +122,9 @@ def advice(
     elif line:
         quoted = cut_to_bytes(line.strip(), _MAX_QUOTE_BYTES)
         cause = f'The sandbox probably refused something ("{quoted}"): {remedy_for(line)}'
-    elif not is_suspect:
+    elif any(may_lack_port(line, has_ports=has_ports) for line in lines):
+        return f"{reason} If it needs a server, add the server's TCP port to `ports` under {table}.".lstrip()
+    elif not is_suspect or any(_NO_SERVER.search(line[:_MAX_LINE]) for line in lines[-1:]):
         return reason
     else:
         seen = f" The sandbox refused to read {_few(refused[::-1])}." if refused else ""

@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import Sequence
 from pathlib import Path
 
-from mesh.engines.command.advice import advice, remedy_for
+from mesh.engines.command.advice import advice, may_lack_port, remedy_for
 from mesh.engines.command.scene_files import STEM, JobPlaces, ProgramObserver
 from mesh.engines.command.templates import Template, program_name
 from mesh.engines.contract import Control, FailedHere, GivenUp
@@ -32,6 +32,7 @@ _WRAPPED = re.compile(r" \S")
 """Starts a line that continues the one before it."""
 _MAX_MESSAGE = 1000
 _POLL_SECONDS = 0.05
+_ADVICE_SECONDS = 3.0
 _UNWANTED_SECONDS = 2.0
 """How long a program continues while no frame is requested."""
 
@@ -70,7 +71,10 @@ class ProgramRun:
         self._is_error_open = False
         self._is_given_up = False
         self._fraction = 0.0
+        self.has_ports = bool(template.grants.ports)
         self._may_advise = is_confined()
+        self._complaint: tuple[str, float] | None = None
+        """A line that looks like a refusal, and when the advice for it is due."""
         self._thread = threading.Thread(target=self._run, args=(command,), name=name, daemon=True)
 
     def wait_for(self, unit: Unit, control: Control) -> list[Path]:
@@ -81,6 +85,7 @@ class ProgramRun:
                 self._thread.start()
             while self._thread.is_alive() and not self._is_past(unit.frame):
                 self._thread.join(_POLL_SECONDS)
+                self._advise_if_due()
                 if control.limit() <= unit.start:
                     self._is_given_up = True
                     raise GivenUp
@@ -98,6 +103,12 @@ class ProgramRun:
     def stop(self) -> None:
         self._wanted_until = 0.0
         self._thread.join()
+
+    def _advise_if_due(self) -> None:
+        """A program that waits for a licence may never exit. One that fails gets the advice in its failure instead."""
+        if self._complaint and time.monotonic() >= self._complaint[1]:
+            line, self._complaint = self._complaint[0], None
+            sys.stderr.write(f"mesh: {advice(self._name, '', [line], (), has_ports=self.has_ports)}\n")
 
     def _frame_of(self, file: Path, default: int) -> int:
         found = frame_number(file)
@@ -126,9 +137,9 @@ class ProgramRun:
     def _hear(self, line: str) -> None:
         is_new = not self.log or line != self.log[-1]
         self.log.append(line)
-        if self._may_advise and remedy_for(line):  # a program that waits for a licence may never exit
+        if self._may_advise and (remedy_for(line) or may_lack_port(line, has_ports=self.has_ports)):
             self._may_advise = False
-            sys.stderr.write(f"mesh: {advice(self._name, '', [line], ())}\n")
+            self._complaint = line, time.monotonic() + _ADVICE_SECONDS
         continues = bool(_WRAPPED.match(line)) and len(self._message) < _MAX_MESSAGE
         self._message = self._message + line if continues else line
         is_error = bool(self._template.fails_on and re.search(self._template.fails_on, self._message))

@@ -128,6 +128,7 @@ class CommandSession(Session):
             refused,
             is_sandboxed=is_confined(),
             has_lost_files=has_lost_files,
+            has_ports=run.has_ports,
         )
 
     def _warn(self, run: ProgramRun, control: Control) -> None:
