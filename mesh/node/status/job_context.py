@@ -57,6 +57,8 @@ class JobContext:
     """Returns the machines that can render a job, if this node can connect to none of them."""
     newer_versions: Callable[[JobId], Sequence[JobId]] = lambda _job: ()
     """Returns the later versions of a job's shot. The newest comes last."""
+    was_full: Callable[[NodeId], bool] = lambda _node: False
+    """Returns whether a machine's disk was full according to gossip's last news of it."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

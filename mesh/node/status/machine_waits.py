@@ -126,7 +126,10 @@ def _offline_machines(context: JobContext, view: JobView, nodes: list[NodeId], r
             job, remedies, machine=context.node_name(first), role=context.expired_role(first)
         )
     machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
-    return kinds.machines_off(job, remedies, reasons=reasons, machines=machines)
+    full = [node for node in nodes if context.was_full(node) and not context.expired_role(node)]
+    return kinds.machines_off(
+        job, remedies, reasons=reasons, machines=machines, full=context.subject(full) if full else ""
+    )
 
 
 def _too_large(context: JobContext, view: JobView, offline: list[NodeId]) -> Problem:

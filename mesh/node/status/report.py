@@ -122,6 +122,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         unwritable=partial(unwritable_cause, node),
         cut_off=partial(_cut_off, node),
         newer_versions=node.jobs.graph.newer_versions,
+        was_full=partial(_was_full, node),
     )
 
 
@@ -137,6 +138,11 @@ def _namesake(node: Node, removed: NodeId) -> NodeId | None:
     standing, name = node.roster.standing, node.directory.node_name(removed)
     members = (other for other, admission in standing.admitted.items() if admission.name == name)
     return next((other for other in members if other not in standing.removed), None)
+
+
+def _was_full(node: Node, machine: NodeId) -> bool:
+    member = node.core.membership.view(machine)
+    return member is not None and member.meta.stage == Stage.FULL and not member.meta.write_refusal
 
 
 def _lasting_hold(node: Node, machine: NodeId) -> Hold:

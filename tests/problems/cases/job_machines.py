@@ -101,6 +101,21 @@ def its_only_machine_is_off(lab: Lab) -> Situation:
     return Situation(job, otherwise=lambda: lab.start(RACK))
 
 
+@case(kinds.machines_off)
+def its_only_machine_went_off_with_a_full_disk(lab: Lab) -> Situation:
+    repair = refuse_writes(lab, RACK, errno.ENOSPC)
+    job = lab.submit()
+    wait_for_problem(lab, job, kinds.disks_full.name)
+    lab.stop(RACK)
+    assert wait_for_problem(lab, job, kinds.machines_off.name).facts["full"] == RACK
+
+    def free_and_start() -> None:
+        repair()
+        lab.start(RACK)
+
+    return Situation(job, otherwise=free_and_start)
+
+
 @case(kinds.machine_expired)
 def the_certificate_of_its_only_machine_ends_while_that_is_off(lab: Lab) -> Situation:
     """The rack is an admin, which would renew its own certificate, so it is presented as a worker."""

@@ -40,10 +40,17 @@ def too_large(job: JobRef, *, reasons: str, memory_bytes: int, is_measured: bool
 
 
 @kind("job-machines-off", Outlook.NEEDS_PERSON, Topic.WAITING)
-def machines_off(job: JobRef, remedies: tuple[Fix, ...], *, reasons: str, machines: str) -> Words:
-    """Only machines that are off can render the job."""
+def machines_off(
+    job: JobRef, remedies: tuple[Fix, ...], *, reasons: str, machines: str, full: str = ""
+) -> Words:
+    """Only machines that are off can render the job. `full` names those whose disks were full when they were last seen."""
     sentence = f"no online machine can render it: {reasons}; it continues when {machines} is back"
-    return Words(f"Offline: {machines}", sentence, (advice(f"Start {machines}"), *remedies))
+    if full:
+        sentence = f"{sentence}; {full} had no disk space when last seen"
+        start = advice(f"Free some space on {full}, and start {machines}")
+    else:
+        start = advice(f"Start {machines}, and read its node's log if it does not come back")
+    return Words(f"Offline: {machines}", sentence, (start, *remedies))
 
 
 @kind("job-machine-expired", Outlook.NEEDS_PERSON, Topic.WAITING)
