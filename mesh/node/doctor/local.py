@@ -117,10 +117,10 @@ def check_disks(paths: Paths, config: NodeConfig) -> Iterator[CheckResult]:
         if refusal := _write_error(space.folder):
             message = f"{space.folder} cannot be written: {refusal}."
             if refusal in map(os.strerror, FULL):
-                remedy, kind = "Free some space on that disk", machines.disk_full
+                remedy, kind = "Free some space on that disk", machines.disk_full.name
             else:
-                remedy, kind = "Make that folder writable", machines.disk_unwritable
-            yield replace(failed("disk", message, f"{remedy}, or {elsewhere}."), kind=kind.name)
+                remedy, kind = "Make that folder writable", machines.disk_unwritable.name
+            yield replace(failed("disk", message, f"{remedy}, or {elsewhere}."), kind=kind)
         elif space.is_low:
             fix = f"Free {size(space.min_free - space.free)} on that disk, or {elsewhere}."
             yield replace(warned("disk", f"Only {space}.", fix), kind=machines.disk_low.name)
