@@ -157,6 +157,7 @@ def test_the_macos_profile_allows_only_the_granted_port(port: int, name: str, lo
         ("Error: Unable to connect to X server: connection failed", "needs a display"),
         ("qt.qpa.xcb: could not connect to display", "needs a display"),
         ("Gtk-WARNING: cannot open display:", "needs a display"),
+        ("bash: line 1: /dev/tcp/10.0.0.5/5053: Operation not permitted", "`ports`"),
         ("bash: connect: Permission denied", "`ports`"),
         ("ERROR: could not check out a licence: all 5 seats are in use", "nothing"),
         ("Error: connection refused", "nothing"),
