@@ -1,7 +1,8 @@
-"""How far two renderings of the same pixels are apart, and whether that is honest. Loads neither numba nor images.
+"""Compares two renderings of the same pixels, and decides whether honest engines could differ that much.
 
-What an engine may declare (`mesh/model/tolerance.py`) is measured by the very quantities that audits look at:
-`measured` turns honest renderings of the same buckets into the tolerance that lets all of them pass.
+An engine's tolerance (`mesh/model/tolerance.py`) is measured with the same quantities that audits use: `measured`
+turns honest renderings of the same buckets into a tolerance that all of them pass. The module loads neither numba nor
+an image library.
 """
 
 from __future__ import annotations
@@ -19,16 +20,16 @@ Values = NDArray[np.float64]
 """(pixels, channels)."""
 
 HEADROOM = 4.0
-"""Renderings that nobody measured may be so many times as far apart as those that were."""
+"""The factor by which future renderings may differ more than the measured ones did."""
 
 _RARE = 0.01
-"""So large a part of a bucket's pixels may be called outliers by a measurement."""
+"""The fraction of a bucket's pixels that a measurement may treat as outliers."""
 _FALSE = 0.25
-"""A pixel so far apart shows something else."""
+"""A pixel that deviates by more than this shows something else."""
 _BLACK = 1e-3
-"""Means below this are held against each other as if they were this: so little light is not seen."""
+"""The minimum divisor when means are compared, because so little light is invisible."""
 _SPREAD = 4.0
-"""By chance, a bucket has more outliers than others: by so many standard deviations, and one."""
+"""By chance, a bucket may have more outliers than expected: this many standard deviations, plus one."""
 
 
 def alike(one: Values, other: Values, tolerance: Tolerance) -> bool:
@@ -37,14 +38,16 @@ def alike(one: Values, other: Values, tolerance: Tolerance) -> bool:
     same = apart <= tolerance.apart
     expected = tolerance.pixels * len(same)
     most = expected + _SPREAD * math.sqrt(expected) + 1.0 if expected else 0.0
-    # Of few pixels, what differs honestly does not even out.
+    # With few pixels, honest differences do not average out.
     moved = tolerance.mean + tolerance.apart / math.sqrt(max(1, int(np.count_nonzero(same))))
     return bool(np.count_nonzero(~same) <= most and shift(one[same], other[same]) <= moved)
 
 
 def deviations(one: Values, other: Values) -> NDArray[np.float64]:
-    """Of each pixel, that of the channel that differs most: by what part of 1 + the larger value. Infinite where only
-    one of the two is infinite or no number, as depth is at the edge of things."""
+    """Return each pixel's largest difference in any channel, relative to 1 + the larger magnitude.
+
+    It is infinite if the values differ and one of them is infinite or NaN, as depth is at the edges of objects.
+    """
     finite = np.isfinite(one) & np.isfinite(other)
     ours, theirs = np.where(finite, one, 0.0), np.where(finite, other, 0.0)
     apart = np.abs(ours - theirs) / (1.0 + np.maximum(np.abs(ours), np.abs(theirs)))
@@ -54,7 +57,7 @@ def deviations(one: Values, other: Values) -> NDArray[np.float64]:
 
 
 def shift(one: Values, other: Values) -> float:
-    """By what part of its mean size the mean of a channel differs, of the channel where that is most."""
+    """Return the largest difference between the means of a channel, relative to that channel's mean magnitude."""
     if not len(one):
         return 0.0
     finite = np.isfinite(one) & np.isfinite(other)
@@ -64,8 +67,11 @@ def shift(one: Values, other: Values) -> float:
 
 
 def measured(renderings: Sequence[Sequence[Values]]) -> Tolerance:
-    """What to declare, from honest renderings of the same buckets, the more of them the better; EXACT where they do not
-    differ at all. Raises ValueError where they differ so much that a false one would not be known from them."""
+    """Return the tolerance to declare, from honest renderings of the same buckets. More renderings give a better one.
+
+    It is EXACT if they do not differ. Raises ValueError if they differ so much that an incorrect result could not be
+    told from them.
+    """
     pairs = [
         (mine, yours, deviations(mine, yours))
         for one, other in combinations(renderings, 2)
@@ -78,7 +84,7 @@ def measured(renderings: Sequence[Sequence[Values]]) -> Tolerance:
     if limit > _FALSE:
         raise ValueError(f"honest pixels are {common:.3g} apart: a false one would not be known from them")
     outliers = max(int(np.count_nonzero(apart > limit)) / len(apart) for _, _, apart in pairs)
-    # What happens in less than three of n cases may well not happen in n.
+    # The rule of three: an event with a probability below 3 / n may well not occur in n trials.
     unseen = 3.0 / sum(len(apart) for _, _, apart in pairs)
     moved = max(shift(mine[apart <= limit], yours[apart <= limit]) for mine, yours, apart in pairs)
     return Tolerance(limit, max(HEADROOM * outliers, unseen), HEADROOM * moved)

@@ -1,6 +1,6 @@
-"""The path tracer's layers beside the beauty: their names for people, and their channels in files and payloads.
+"""The path tracer's layers beside the beauty: their names for users, and their channels in files and payloads.
 
-Every frame has `ALWAYS`; a job may ask for more. Numbers on the wire are places in `Layer`: append only.
+Every frame has `ALWAYS`, and a job may ask for more. On the wire, a layer is its position in `Layer`, so only append.
 """
 
 from __future__ import annotations
@@ -17,35 +17,37 @@ ALWAYS = (
 """Ids are -1 where the ray met nothing; depth, along the camera's axis, is infinite there."""
 
 MATTE_RANKS = 6
-"""How many objects (or materials) of one pixel Cryptomatte channels can name, those that cover most of it."""
+"""The number of objects or materials that Cryptomatte records for a pixel. It keeps those that cover the most."""
 
 
 class Layer(StrEnum):
-    """What a job may ask for; all but `ALWAYS` cost space in results and files."""
+    """The optional layers. Each costs space in results and files."""
 
     POSITION = "position"
     """Where the first surface is in the world, in metres."""
     EMISSION = "emission"
-    """Light that the camera sees surfaces give off; emission + background + direct + indirect is the beauty."""
+    """Light from surfaces that the camera sees directly. Emission + background + direct + indirect is the beauty."""
     BACKGROUND = "background"
     """The environment as the camera sees it."""
     DIRECT = "direct"
-    """Light that met one surface on its way."""
+    """Light that was scattered by one surface."""
     INDIRECT = "indirect"
-    """Light that met more."""
+    """Light that was scattered by several surfaces."""
     CRYPTO_OBJECT = "crypto-object"
     """Cryptomatte 1.2 of objects, by their names."""
     CRYPTO_MATERIAL = "crypto-material"
     """Cryptomatte 1.2 of materials, by their names."""
     DIFFUSE_DIRECT = "diffuse-direct"
-    """Of direct light, what the first surface scatters by its diffuse and sheen lobes. The three lobes' direct light
-    is `DIRECT`, and so for indirect light."""
+    """The direct light that the first surface scatters with its diffuse and sheen lobes.
+
+    The direct light of the three lobes adds up to `DIRECT`, and their indirect light to `INDIRECT`.
+    """
     DIFFUSE_INDIRECT = "diffuse-indirect"
     GLOSSY_DIRECT = "glossy-direct"
-    """What it reflects: metals, dielectrics, films, glass and clearcoats."""
+    """The direct light that the first surface reflects, as metals, dielectrics, films, glass and clearcoats do."""
     GLOSSY_INDIRECT = "glossy-indirect"
     TRANSMISSION_DIRECT = "transmission-direct"
-    """What comes through it, other than through the holes of alpha."""
+    """The direct light that the first surface transmits, other than through its alpha."""
     TRANSMISSION_INDIRECT = "transmission-indirect"
 
 
@@ -82,13 +84,13 @@ CHANNELS_OF: dict[Layer, tuple[str, ...]] = {
 
 
 def in_order(layers: Iterable[Layer]) -> tuple[Layer, ...]:
-    """Each layer once, in the order of `Layer`: equal choices make equal jobs."""
+    """Return each layer once, in the order of `Layer`, so that equal choices give equal jobs."""
     wanted = set(layers)
     return tuple(layer for layer in Layer if layer in wanted)
 
 
 def channels_of(layers: Iterable[Layer]) -> tuple[str, ...]:
-    """Every channel of a frame with these layers, in the order in which it travels."""
+    """Return all channels of a frame with these layers, in their order in a payload."""
     return ALWAYS + tuple(channel for layer in in_order(layers) for channel in CHANNELS_OF[layer])
 
 
@@ -96,5 +98,5 @@ _EXACT = ("depth.", "samples.", "object.", "material.", "position.", *MATTES.val
 
 
 def exact_of(layers: Iterable[Layer]) -> tuple[str, ...]:
-    """Those channels that half precision would spoil."""
+    """Return the channels that need more than half precision."""
     return tuple(channel for channel in channels_of(layers) if channel.startswith(_EXACT))

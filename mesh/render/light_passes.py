@@ -1,12 +1,12 @@
-"""Light taken apart by the lobe that sent it to the camera: diffuse, glossy or transmission, direct or indirect.
+"""Splits light by the lobe that sent it to the camera: diffuse, glossy or transmission, and direct or indirect.
 
-What counts is the first surface that a path meets and does not pass (alpha). Light that comes through it is
-transmission; other light is divided by what share of it the diffuse lobes scatter, for that direction: Lambert's and
-sheen. The rest is glossy: reflection by metals, dielectrics, films, glass and clearcoats. Shares of the scattering
-function are asked for, as in Cycles, not which lobe was sampled, so the parts are no noisier than their sum.
+Only the first surface counts that a path hits and does not pass through by alpha. Light from behind it is
+transmission. Of other light, the diffuse part is the share that Lambert's lobe and the sheen scatter for that
+direction. The rest is glossy: reflection by metals, dielectrics, films, glass and clearcoats. As in Cycles, the split
+uses each lobe's share of the BSDF, and not which lobe was sampled, so the parts are no noisier than their sum.
 
-A path notes what that needs in a record, float32 (RECORD,), or of no length where nobody asks for these passes: so
-one kernel serves both.
+A path stores the data for this in a record, float32 (RECORD,). The record is empty if these passes are not wanted, so
+one kernel serves both cases.
 """
 
 from __future__ import annotations
@@ -17,20 +17,23 @@ from mesh.render.sheen import sheen
 from mesh.render.vec3 import BLACK, Color, Vec3, component, largest
 
 PASSES = 18
-"""What a record begins with, once `divide_light` has filled it: diffuse direct, diffuse indirect, glossy direct ... in
-three colours each. After that come notes about the first surface."""
+"""The length of the passes that `divide_light` writes at the start of a record.
+
+They are diffuse direct, diffuse indirect, glossy direct and so on, with three colours each. The data about the first
+surface follows.
+"""
 _ASKED = PASSES
-"""The light that came from the light asked there, its direction, and the BSDF's value for it: three numbers each."""
+"""The offset of the light sample: its contribution, its direction and the BSDF's value, with three numbers each."""
 _FOLLOWED = _ASKED + 9
-"""The direction that the path followed, and the value for it."""
+"""The offset of the direction that the path followed, and of the BSDF's value for it."""
 _SCATTERED = _FOLLOWED + 6
-"""Diffuse colour, sheen's colour, direction of the viewer, and the sheen's roughness."""
+"""The offset of the diffuse colour, the sheen's colour, the direction to the viewer, and the sheen's roughness."""
 RECORD = _SCATTERED + 10
 
 
 @step
 def begin_record(record):
-    """Of nothing met so far."""
+    """Clear the record for a new path."""
     for k in range(record.shape[0]):
         record[k] = ZERO
 
@@ -52,7 +55,7 @@ def _direction(record, at):
 
 @inlined
 def note_surface(record, lobes):
-    """The first surface's lobes that are diffuse."""
+    """Record the first surface's diffuse and sheen lobes."""
     _write(record, _SCATTERED, lobes.diffuse)
     _write(record, _SCATTERED + 3, lobes.cloth.color)
     _write(record, _SCATTERED + 6, lobes.o)
@@ -61,7 +64,7 @@ def note_surface(record, lobes):
 
 @step
 def note_asked(record, i, value, light):
-    """A light in direction i of the first surface, where the BSDF has this value, brings so much light."""
+    """Record the light sample at the first surface: its direction `i`, the BSDF's value, and its contribution."""
     _write(record, _ASKED, light)
     _write(record, _ASKED + 3, i)
     _write(record, _ASKED + 6, value)
@@ -69,7 +72,7 @@ def note_asked(record, i, value, light):
 
 @step
 def note_followed(record, i, value):
-    """The path goes on from the first surface in direction i, where the BSDF has this value."""
+    """Record the direction `i` in which the path leaves the first surface, and the BSDF's value."""
     _write(record, _FOLLOWED, i)
     _write(record, _FOLLOWED + 3, value)
 
@@ -81,7 +84,7 @@ def _share(part, whole):
 
 @step
 def _shares(record, at):
-    """Of light from the direction noted at `at`: the diffuse share (Color), and whether it came through."""
+    """Return the diffuse share (Color) of light from the direction stored at `at`, and whether that light is transmitted."""
     i = _direction(record, at)
     if not i.z > ZERO:
         return BLACK, i.z < ZERO
@@ -94,12 +97,12 @@ def _shares(record, at):
 
 @step
 def divide_light(record, scale, direct, indirect):
-    """Fill the record's passes from what came by one surface and by more, `scale` (the firefly clamp) applied."""
+    """Fill the record's passes from the `direct` and `indirect` light. `scale` is the factor of the firefly clamp."""
     asked, asked_through = _shares(record, _ASKED + 3)
     met, met_through = _shares(record, _FOLLOWED)
     for c in range(3):
         whole, met_share = component(direct, c), component(met, c)
-        # Of a sample whose light is no number nothing is left.
+        # A sample whose light is NaN contributes nothing.
         light = min(record[_ASKED + c] * scale, whole) if whole > ZERO else ZERO
         _divide(record, c, component(asked, c), asked_through, light)
         _divide(record, c, met_share, met_through, whole - light)

@@ -1,7 +1,7 @@
 """The path tracer: one path per sample, with next-event estimation and multiple importance sampling.
 
 `trace_path` is the path integrator of Pharr, Jakob and Humphreys, "Physically Based Rendering", 4th edition, section
-13.4: at every vertex one light is asked (`direct`) and one direction is followed, which may find light by chance
+13.4. At every vertex it samples one light (`direct`), and follows one direction, which may hit a light by chance
 (`emitters`).
 """
 
@@ -70,14 +70,16 @@ f32 = np.float32
 _FAR = f32(np.inf)
 _MOST_PASSED = 256
 _LEAST_CHANCE = f32(0.05)
-"""With which Russian roulette lets a path go on, at least."""
+"""The minimum probability that a path survives Russian roulette."""
 _NO_RECEIVER = Receiver(NOWHERE, Vec3(ZERO, ZERO, ONE), False)
 
 
 @merged
 def _passing_number(sampler, bounce, passed):
-    """What decides whether a ray passes a surface, after so many; well spread for the first two, since whoever
-    looks through a window sees every flaw of it."""
+    """Return the random number that decides whether a ray passes through a surface, after `passed` earlier ones.
+
+    It is well distributed for the first two, because any noise shows in a view through a window.
+    """
     if passed >= 2:
         return draw_loose(sampler, 16 + passed + 1024 * bounce)
     first, second = draw(sampler, FIRST_BOUNCE + PER_BOUNCE * bounce + COVERAGE)
@@ -86,18 +88,18 @@ def _passing_number(sampler, bounce, passed):
 
 @merged
 def _covered(materials, vertex, bounce):
-    """How much of a ray stops at the vertex."""
+    """Return the fraction of a ray that the surface stops."""
     material = vertex.material
     one_sided = materials.flags[material, DOUBLE_SIDED] == 0
     if bounce == 0 and vertex.side < ZERO and one_sided and materials.factors[material, TRANSMISSION] == ZERO:
-        # As every glTF viewer, the camera sees through the back of single-sided surfaces.
+        # As in every glTF viewer, the camera sees through the back of single-sided surfaces.
         return ZERO
     return coverage(materials, material, vertex.alpha)
 
 
 @merged
 def _let_through(materials, medium, distance):
-    """What a medium leaves of light after so many metres (Beer's law)."""
+    """Return a medium's transmittance over `distance` metres (Beer's law)."""
     factors = materials.factors
     return Color(
         exp(-distance * factors[medium, ABSORPTION]),
@@ -108,7 +110,7 @@ def _let_through(materials, medium, distance):
 
 @merged
 def _lobes_at(world, vertex, frame, direction, seed):
-    """The BSDF where a ray in this direction met a surface, and its frame, turned as the material is brushed."""
+    """Return the BSDF at a ray's hit, and its shading frame, rotated by the material's anisotropy."""
     materials, material = world.materials, vertex.material
     surface, cosine, sine = surface_at(materials, material, vertex.spot, vertex.color, vertex.side)
     if surface.anisotropy > ZERO:
@@ -119,7 +121,7 @@ def _lobes_at(world, vertex, frame, direction, seed):
 
 @merged
 def _first_ray(tables, sampler, x, y, log):
-    """From the camera through a point near the middle of pixel (x, y), as the pixel filter has it."""
+    """Return a camera ray through pixel (x, y), offset from its centre by the pixel filter."""
     u, v = draw(sampler, FILTER)
     film_x = f32(x) + HALF + filter_offset(tables.pixel_filter, u)
     film_y = f32(y) + HALF + filter_offset(tables.pixel_filter, v)
@@ -138,18 +140,21 @@ def _first_surface(world, vertex, frame):
 
 @merged
 def _survival(most, first_most):
-    """The chance with which Russian roulette lets a path go on whose throughput is `most`.
+    """Return the probability that a path survives Russian roulette. `most` is its throughput's largest component.
 
-    From the second surface on light is indirect, and that a dark first surface dims it dims the pixel too: so paths are
-    measured by what the first one left.
+    Light from the second surface on is indirect. A dark first surface dims it, but dims the whole pixel too. So the
+    throughput is measured relative to `first_most`, its value after the first surface.
     """
     return max(most / first_most, _LEAST_CHANCE) if most < first_most else ONE
 
 
 @merged
 def trace_path(world, x, y, sample, scratch, record, log):
-    """The Path of one sample of pixel (x, y); a log that is given tells what it meets, and a record that has room
-    gets its light by lobes, see `light_passes`."""
+    """Trace one sample of pixel (x, y), and return its Path.
+
+    If `log` is given, it receives the path's events. If `record` is not empty, it receives the light by lobe (see
+    `light_passes`).
+    """
     materials, lights = world.materials, world.lights
     sampler = start_sample(world.sequence, x, y, sample)
     ray = _first_ray(world.tables, sampler, x, y, log)
@@ -161,7 +166,8 @@ def trace_path(world, x, y, sample, scratch, record, log):
     emission, background, light, direct, is_split = BLACK, BLACK, BLACK, BLACK, False
     first = NO_SURFACE
     throughput, first_most = WHITE, ONE
-    # How the path left its last vertex: what lights were chosen for, the density of the direction, the way since then.
+    # How the path left its last vertex: the receiver for light sampling, the direction's density, and the distance
+    # since.
     receiver, density, travelled = _NO_RECEIVER, ZERO, ZERO
     # The material of the glass that the path is in, if any.
     medium = np.int32(-1)
@@ -171,7 +177,7 @@ def trace_path(world, x, y, sample, scratch, record, log):
     while True:
         hit = closest(world.everything, ray.origin, ray.direction, ZERO, _FAR, scratch)
 
-        # What meets nothing ends with the light of the environment.
+        # A ray that hits nothing ends with the light of the environment.
         if hit.instance < 0:
             ending = -1
             if lights.chance[0] > ZERO or bounce == 0:
@@ -231,7 +237,7 @@ def trace_path(world, x, y, sample, scratch, record, log):
         if bounce == 0 and record.shape[0] > 0:
             note_surface(record, lobes)
 
-        # Sample a light. The choice is between lights, and below between lobes: neither knows of the other.
+        # Sample a light. `choice` selects a light here and a lobe below, but neither estimate depends on the other.
         see_through = lobes.chances.thin > ZERO or lobes.chances.glass > ZERO
         receiver = Receiver(vertex.position, frame.normal, see_through)
         pair = FIRST_BOUNCE + PER_BOUNCE * bounce
@@ -241,7 +247,7 @@ def trace_path(world, x, y, sample, scratch, record, log):
                 world, vertex, frame, lobes, receiver, throughput, sampler, bounce, choice, scratch, record, log,
             )  # fmt: skip
 
-        # Sample the BSDF for the direction in which the path goes on.
+        # Sample the BSDF for the path's next direction.
         u, v = draw(sampler, pair + DIRECTION)
         i = sample_direction(lobes, u, v, choice)
         value, density = value_and_density(lobes, i)
