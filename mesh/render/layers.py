@@ -26,7 +26,7 @@ class Layer(StrEnum):
     POSITION = "position"
     """Where the first surface is in the world, in metres."""
     EMISSION = "emission"
-    """Light from surfaces that the camera sees directly. Emission + background + direct + indirect is the beauty."""
+    """Light emitted by surfaces that the camera sees directly. Emission + background + direct + indirect is the beauty."""
     BACKGROUND = "background"
     """The environment as the camera sees it."""
     DIRECT = "direct"

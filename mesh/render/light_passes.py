@@ -1,6 +1,6 @@
 """Splits light by the lobe that sent it to the camera: diffuse, glossy or transmission, and direct or indirect.
 
-Only the first surface counts that a path hits and does not pass through by alpha. Light from behind it is
+The split is made at the first surface that a path hits, ignoring any that it passes by alpha. Light from behind it is
 transmission. Of other light, the diffuse part is the share that Lambert's lobe and the sheen scatter for that
 direction. The rest is glossy: reflection by metals, dielectrics, films, glass and clearcoats. As in Cycles, the split
 uses each lobe's share of the BSDF, and not which lobe was sampled, so the parts are no noisier than their sum.

@@ -237,7 +237,8 @@ def trace_path(world, x, y, sample, scratch, record, log):
         if bounce == 0 and record.shape[0] > 0:
             note_surface(record, lobes)
 
-        # Sample a light. `choice` selects a light here and a lobe below, but neither estimate depends on the other.
+        # Sample a light. `choice` selects a light here and a lobe below. Sharing it is safe, because neither step
+        # uses the other's result.
         see_through = lobes.chances.thin > ZERO or lobes.chances.glass > ZERO
         receiver = Receiver(vertex.position, frame.normal, see_through)
         pair = FIRST_BOUNCE + PER_BOUNCE * bounce
