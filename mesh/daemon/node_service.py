@@ -1,4 +1,4 @@
-"""`MeshService` for a real node: what a client may ask, in terms of the node's machines."""
+"""Implements `MeshService` for a real node: it creates the node's services, and answers the control API with them."""
 
 from __future__ import annotations
 
@@ -71,13 +71,13 @@ from mesh.services.jobs.added_dependencies import check_added_dependencies
 from mesh.services.jobs.finding import find_job, find_member, find_node
 from mesh.services.jobs.history import attempt_list, result_page
 from mesh.services.jobs.named_shots import NamedShots
-from mesh.services.jobs.opening import Opening
+from mesh.services.jobs.opening import JobOpener
 from mesh.services.jobs.operations import NodeJobOperations
 from mesh.services.jobs.request_host import NodeJobs
-from mesh.services.jobs.steering import BadTerms, Steering
+from mesh.services.jobs.terms import BadTerms, TermsResolver
 from mesh.services.live.service import NodeLive
 from mesh.services.machines.service import MachineService
-from mesh.services.missing.supplier import Supplier
+from mesh.services.missing.supplier import MissingFileSupplier
 from mesh.services.monitoring.service import NodeMonitoring
 from mesh.services.movies.service import NodeMovies
 from mesh.services.payloads import Payloads
@@ -106,7 +106,7 @@ if TYPE_CHECKING:
     from mesh.services.web.site import WebSite
 
 FRAMES_PAGE = 3000
-"""Frames that are looked at in one go: that takes some 20 ms."""
+"""The number of frames in one page, which takes about 20 ms to build."""
 
 
 class NodeService:
@@ -114,20 +114,22 @@ class NodeService:
 
     def __init__(self, node: Node, folder: Path) -> None:
         self._node = node
-        self._steering = self._new_steering(reading=True)  # a new job only refers to other jobs and machines
+        self._resolver = self._new_resolver(reading=True)  # a new job only refers to other jobs and machines
         self.deliveries = Deliveries(
             node.paths.deliveries, DeliveryHost.of(node, self._understood, PackageWorkers(node).write)
         )
         self.packages = ShotPackages(node, self.deliveries)
-        self.supplier: Supplier = Supplier(node, self._view, self.deliveries.verdicts.add_inputs)
-        self._opening = Opening(node, self._steering, self.deliveries, self.supplier.remember)
+        self.supplier: MissingFileSupplier = MissingFileSupplier(
+            node, self._view, self.deliveries.verdicts.add_inputs
+        )
+        self._opener = JobOpener(node, self._resolver, self.deliveries, self.supplier.remember)
         self._payloads = Payloads(node)
         self.uploads = Uploads(node.disk, self._recipients)
         self.permission = node.permission
         self.machines = MachineService(node)
         self.monitoring = NodeMonitoring(node, self.find_node, self.status)
         self.administration = Administration(node)
-        self.requests = RequestService(node, folder, NodeJobs(node, self._steering, self.deliveries))
+        self.requests = RequestService(node, folder, NodeJobs(node, self._resolver, self.deliveries))
         self.deliveries.requested_ns = self.requests.requested_ns
         self.monitoring.checkups.folders = lambda: [
             *self.deliveries.folders(),
@@ -146,7 +148,7 @@ class NodeService:
         self._named_shots = NamedShots(node, self.requests, self._job_status)
         self._shot_frames: ShotFrames | None = None
         self.extensions = ExtensionBuilds(builds_folder(node.paths.home))
-        self.live = NodeLive(node, self._opening, self.previews.decoder)
+        self.live = NodeLive(node, self._opener, self.previews.decoder)
         self.watched_folders = WatchedFolders(node.revision.bump)
         unsettled = UnsettledJobs(node.jobs, node.listeners, self._job_status)
         self.deliveries.on_problem = unsettled.mark
@@ -178,7 +180,7 @@ class NodeService:
 
         await serve_site(self, shared, task_status)
 
-    # --- looking --------------------------------------------------------------------------------------
+    # --- reading --------------------------------------------------------------------------------------
 
     def status(self) -> MeshStatus:
         status = mesh_status(self._node)
@@ -253,14 +255,14 @@ class NodeService:
             shots=shots,
         )
 
-    def _new_steering(self, *, reading: bool) -> Steering:
+    def _new_resolver(self, *, reading: bool) -> TermsResolver:
         node = self._node
         nodes, jobs = partial(find_member, node, reading=reading), partial(self._find_begun, reading=reading)
-        return Steering(node.me, nodes, jobs)
+        return TermsResolver(node.me, nodes, jobs)
 
     def _find_begun(self, text: str, *, reading: bool) -> JobId:
-        """As `find_job`, for a job to come after. Raises NothingToFollow for one that waits for its files, which other
-        nodes know nothing of, and JobHasEnded where it is cancelled."""
+        """Like `find_job`, for a dependency. Raises NothingToFollow for a request that still waits, because other
+        nodes do not know it, and JobHasEnded if that request is cancelled."""
         job = self.find_job(text, reading=reading, newest=True, frames="all")
         try:
             self.requests.check_begun(job)
@@ -269,11 +271,11 @@ class NodeService:
         return job
 
     async def _after_ids(self, after: Sequence[str], *, reading: bool) -> tuple[str, ...]:
-        """Replace the names of this machine's shots with IDs. `Steering` cannot wait for their histories, and resolves the rest."""
+        """Replace the names of this machine's shots with IDs. `TermsResolver` cannot wait for their histories, and resolves the rest."""
         found = []
         for text in after:
             if shots := await self.shots_named(text):
-                with suppress(MeshError):  # `Steering` reports it, together with the other mistakes
+                with suppress(MeshError):  # `TermsResolver` reports it, together with the other mistakes
                     text = self.find_job(text, reading=reading, newest=True, frames="all", shots=shots).hex()  # noqa: PLW2901
             found.append(text)
         return tuple(found)
@@ -325,7 +327,7 @@ class NodeService:
         return replace(page, status=without_obsolete_problems(status))
 
     def attempts(self, job: JobId, frame: int | None) -> AttemptList:
-        """All tries at one frame, failed ones first, or every failed try; and those under way. Raises UnknownFrame."""
+        """Return all attempts at one frame, or the job's failed attempts, and the running ones. Raises UnknownFrame."""
         view = self._view(job)
         if frame is not None:
             self._check_has(view.manifest, frame)
@@ -347,12 +349,12 @@ class NodeService:
     # --- blobs ----------------------------------------------------------------------------------------
 
     async def known_files(self, marks: tuple[str, ...]) -> tuple[tuple[Digest, int] | None, ...]:
-        """What `put_blob` answered for files with these marks, where all of that is still here."""
+        """Return what `put_blob` returned for the files with these marks, if all their blocks are still stored."""
         return await self._node.disk.known_files(marks)
 
     async def put_blob(self, chunks: AsyncIterator[bytes], name: str, mark: str = "") -> tuple[Digest, int]:
-        """Cut a file's bytes into blocks and store them durably; the format shows in the bytes, so `name`
-        is for people only. Returns (root, bytes). Raises DiskFull."""
+        """Split a file into blocks, and store them durably. The content decides the format, so `name` is
+        ignored. Returns the root and the size. Raises DiskFull."""
         del name
         stored = await self._node.disk.put_stream(chunks)
         if mark:
@@ -381,7 +383,7 @@ class NodeService:
             yield part
 
     async def frame_file(self, job: JobId, frame: int, name: str, seconds: float) -> AsyncIterator[bytes]:
-        """A file of a frame as its renderer wrote it; the first where `name` is empty. Raises UnknownFrame, and what
+        """A file of a frame as its renderer wrote it, or its first if `name` is empty. Raises UnknownFrame, and what
         `Payloads.file` does."""
         view = self._understood(job)
         self._check_has(view.manifest, frame)
@@ -392,8 +394,8 @@ class NodeService:
     # --- acting ---------------------------------------------------------------------------------------
 
     async def check(self, request: CheckRequest) -> None:
-        """Raises what `Steering.policy` raises."""
-        self._opening.check(replace(request, terms=await self._with_after_ids(request.terms)))
+        """Raises what `TermsResolver.policy` raises."""
+        self._opener.check(replace(request, terms=await self._with_after_ids(request.terms)))
 
     def expect(self, job: ExpectedJob) -> None:
         """Raises MayNotSubmit."""
@@ -401,31 +403,31 @@ class NodeService:
         self._node.expected_jobs.announce(job)
 
     def _recipients(self, purpose: UploadPurpose) -> Recipients:
-        """Raises what `Steering.policy` raises."""
-        job, policy = ExpectedJob("", purpose.engine, purpose.build, ""), self._steering.policy(purpose.terms)
+        """Raises what `TermsResolver.policy` raises."""
+        job, policy = ExpectedJob("", purpose.engine, purpose.build, ""), self._resolver.policy(purpose.terms)
         return self._node.expected_jobs.recipients(job, purpose.needs, policy)
 
     async def submit(self, request: SubmitRequest) -> SubmitReceipt:
         """Open a job whose files are stored here. Raises MayNotSubmit, BadTree, DiskFull, and what
-        `Steering.policy` raises."""
+        `TermsResolver.policy` raises."""
         self._check_may_submit()
         request = replace(request, terms=await self._with_after_ids(request.terms))
         now_ms = time.time_ns() // 1_000_000
         if request.terms.attempt:
-            job = await self._opening.open_attempt(request, self.requests, now_ms)
+            job = await self._opener.open_attempt(request, self.requests, now_ms)
         else:
-            job = await self._opening.open(request, now_ms)
+            job = await self._opener.open(request, now_ms)
         return SubmitReceipt(job, tuple(map(self._node.directory.node_name, self._view(job).durable_on)))
 
     async def submit_pending(self, request: PendingRequest) -> SubmitReceipt:
-        """Submit it once all files of its scene are there. Raises MayNotSubmit, NoEngine, and what `Steering.policy` raises."""
+        """Submit it once all files of its scene are there. Raises MayNotSubmit, NoEngine, and what `TermsResolver.policy` raises."""
         self._check_may_submit()
         engine(request.engine)
         if request.terms.destination is not None:
             check_destination(request.terms.destination)
         names = await self._after_ids(request.terms.after, reading=True)
         after = tuple(self.find_job(text, reading=True, frames="all").hex() for text in names)
-        self._steering.policy(replace(request.terms, after=()))
+        self._resolver.policy(replace(request.terms, after=()))
         kept = replace(
             request,
             terms=replace(request.terms, after=after, start_at=absolute_start(request.terms.start_at)),
@@ -439,7 +441,7 @@ class NodeService:
         return self.requests.update_outcome(update)
 
     async def act(self, job: JobId, action: JobAction) -> None:
-        """Raises NotYourJob, JobHasEnded where it is too late, and NotBegun where it is too early."""
+        """Raises NotYourJob, JobHasEnded, and NotBegun for an action that a waiting request does not support."""
         if self.requests.listed(job) and action is not JobAction.RETRY:
             if action is JobAction.CANCEL:
                 is_done = await self.requests.cancel(job)
@@ -453,7 +455,7 @@ class NodeService:
         actions.act(self._node, self._view(job), action)
 
     async def change(self, job: JobId, change: JobChange) -> None:
-        """Raises NotYourJob, JobHasEnded where it is too late, and what `Steering.edits` raises."""
+        """Raises NotYourJob, JobHasEnded, and what `TermsResolver.edits` raises."""
         if change.after:
             change = replace(change, after=await self._after_ids(change.after, reading=False))
         if request := self.requests.listed(job):
@@ -462,7 +464,7 @@ class NodeService:
             job = self.requests.dependencies.target(job)
         view = self._view(job)
         actions.check_right(self._node, view, "change")
-        edits = self._new_steering(reading=False).edits(job, change, view.manifest.frames)
+        edits = self._new_resolver(reading=False).edits(job, change, view.manifest.frames)
         await check_added_dependencies(job, edits, self._node, self.deliveries, self.plan)
         actions.edit(self._node, self._view(job), edits)
 
@@ -471,7 +473,7 @@ class NodeService:
         if change.after is not None and request.kind is RequestKind.WATCHED:
             raise BadTerms(reason=f"until it starts, its `after` can be changed only in {request.job_file}")
         without_jobs = replace(change, after=None if change.after is None else ())
-        self._new_steering(reading=False).edits(request.job, without_jobs, request.body.frames)
+        self._new_resolver(reading=False).edits(request.job, without_jobs, request.body.frames)
         if change.start_at:
             change = replace(change, start_at=absolute_start(change.start_at))
         if change.after:
@@ -485,7 +487,7 @@ class NodeService:
         await self._node.writes.written()
 
     async def leave(self) -> None:
-        """Hand back claimed work, tell the others, and stop the node."""
+        """Release the claimed work, notify the other nodes, and stop."""
         await self._node.leave()
 
     def _check_may_submit(self) -> None:

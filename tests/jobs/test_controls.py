@@ -19,7 +19,7 @@ from mesh.model.controls import CONTROL_OPTIONS, scout_frames
 from mesh.model.start_time import read_start
 from mesh.model.status import Stage
 from mesh.node.rendering.frame_timeout import MIN_LOAD_SECONDS, FrameTimeouts
-from tests.services.test_steering import STEERING
+from tests.services.test_terms import RESOLVER
 
 
 @pytest.fixture
@@ -83,7 +83,7 @@ def test_a_timeout_s_units_can_be_spelled_out(text):
 
 def test_the_node_reports_all_invalid_controls_of_a_program():
     with pytest.raises(MeshError) as refusal:
-        STEERING.policy(JobTerms(scout=-1, frame_timeout=float("nan"), max_nodes=10**9, start_at="soon"))
+        RESOLVER.policy(JobTerms(scout=-1, frame_timeout=float("nan"), max_nodes=10**9, start_at="soon"))
     assert len(refusal.value.each) == 4
 
 

@@ -330,6 +330,6 @@ def test_a_namesake_that_ran_beside_a_machine_has_not_replaced_it(hours_unseen, 
 @pytest.mark.parametrize(("is_removed", "where"), [(False, "ada or an admin node"), (True, "an admin node")])
 def test_lifting_a_ban_is_not_left_to_a_removed_machine(is_removed, where):
     node = Mock()
-    node.rights.steers.return_value = False
+    node.rights.may_control.return_value = False
     node.directory.node_name.return_value, node.directory.is_removed.return_value = "ada", is_removed
     assert _job_ref(node, bytes(32)).where == where

@@ -54,7 +54,7 @@ class DeskNode:
         self.absences = SimpleNamespace(everyone=lambda: (me,), unreachable=lambda _revision: ())
         self.local_member = SimpleNamespace(damage="")
         self.transport = SimpleNamespace(relay_to=lambda _node: None)
-        self.rights = SimpleNamespace(steers=lambda _submitter: True)
+        self.rights = SimpleNamespace(may_control=lambda _submitter: True)
         self.disk = SimpleNamespace(
             store=SimpleNamespace(usage=lambda: CacheUsage(0, 0, 1)),
             exchange=SimpleNamespace(received=0),

@@ -47,7 +47,7 @@ def test_only_the_submitter_and_admins_may_edit(cast: tuple[Identity, Identity, 
     assert judge.may_edit(JOB, ada.node_id, edit(ada))
     assert judge.may_edit(JOB, ada.node_id, edit(admin))
     assert not judge.may_edit(JOB, ada.node_id, edit(eve))
-    assert [rights_of(one).steers(ada.node_id) for one in cast] == [True, True, False]
+    assert [rights_of(one).may_control(ada.node_id) for one in cast] == [True, True, False]
 
 
 def test_any_member_may_name_the_keepers_of_a_ledger(cast: tuple[Identity, Identity, Identity]) -> None:

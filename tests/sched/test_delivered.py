@@ -160,7 +160,9 @@ def test_nothing_waits_for_removed_nodes_and_advice_does_not_name_them() -> None
     bench.tell(Removed(frozenset({B})))
     bench.wait(5.0)
     view = bench.machine.views.job(JOB)
-    reasons = JobContext(names.get, bench.machine.views.job, steers=lambda _: False, removed={B}.__contains__)
+    reasons = JobContext(
+        names.get, bench.machine.views.job, may_control=lambda _: False, removed={B}.__contains__
+    )
     assert "only on anna, away" in wait_message(reasons, view)
     undelivered = delivery_problem(reasons, view)
     assert "ben" not in wait_message(reasons, view) + undelivered.message + reasons.ref(view).where

@@ -16,7 +16,7 @@ from mesh.sched.events import EditJobRegister
 from mesh.wire.effects import Render
 from mesh.wire.jobs import EditName, JobOffer, JobWanted
 from tests.sched.test_releases import OLD, SAME, among
-from tests.services.test_steering import JOB, STEERING
+from tests.services.test_terms import JOB, RESOLVER
 from tests.support.sched_bench import Bench, sent
 from tools.sim.farm import manifest
 
@@ -48,7 +48,7 @@ def test_a_limit_with_negative_frames_counts_only_for_a_job_that_has_some(frames
 
 @pytest.mark.parametrize(("own", "limit"), [(range(1, 9), "0-3"), (range(-9, 9), "-3-3")])
 def test_a_limit_is_written_so_that_every_node_of_the_job_can_read_it(own, limit):
-    (edit,) = STEERING.edits(JOB, JobChange(frames="-3-3"), own)
+    (edit,) = RESOLVER.edits(JOB, JobChange(frames="-3-3"), own)
 
     assert edit.words == (limit,)
 

@@ -32,7 +32,7 @@ from mesh.sched.sync.tombstones import send_tombstone
 from mesh.services.jobs import actions, resubmitting
 from mesh.services.jobs.operations import JobIsNeeded, NodeJobOperations
 from mesh.services.jobs.resubmitting import BakeIsReused
-from mesh.services.jobs.steering import BadTerms
+from mesh.services.jobs.terms import BadTerms
 from mesh.ui.delivered import delivered_cell
 from mesh.ui.job_rows import as_shown, below_their_shots, frames_cell, name_cells, state_word
 from mesh.wire.jobs import EditName
@@ -52,7 +52,7 @@ class Studio:
         self.graph = self.views.graph
         self.node = Mock(jobs=self.views, me=ME, feed=self.feed, disk=AsyncMock())
         self.node.core.scheduler.views = self.views
-        self.node.rights.steers = lambda submitter: submitter == ME
+        self.node.rights.may_control = lambda submitter: submitter == ME
         self.node.directory.job_name = lambda job: self.views.manifest(job).name
         self.node.directory.node_name = lambda _node: "desk"
         self.deliveries = AsyncMock()
@@ -526,7 +526,7 @@ def test_a_finished_job_cannot_be_deleted_while_a_dependent_waits_for_its_succes
 
 
 def test_an_absent_machines_movie_is_outdated_if_its_shot_is_deleted_during_a_rerender(studio):
-    studio.node.rights.steers = lambda _submitter: True
+    studio.node.rights.may_control = lambda _submitter: True
     shot = studio.add("shot")
     movie, _ = studio.add_movie(shot, attached=False, by=A)
     studio.finish(shot)

@@ -108,14 +108,16 @@ def test_records_that_cannot_be_deleted_do_not_stop_the_clean_up(tmp_path, monke
     assert remove.call_count == 2
 
 
-def a_supplier(monkeypatch, project: str, uploaded=()) -> tuple[supplying.Supplier, Mock, list[str]]:
+def a_supplier(
+    monkeypatch, project: str, uploaded=()
+) -> tuple[supplying.MissingFileSupplier, Mock, list[str]]:
     """Return it with its job, and the paths that it adds to the job's recipe."""
     tree = Mock(paths=lambda: set(uploaded), file_map=Mock(lacks=lambda _: False))
     monkeypatch.setattr(supplying, "read_tree", AsyncMock(return_value=tree))
     monkeypatch.setattr(supplying, "extend_tree", AsyncMock(return_value=(b"r" * 32, {})))
     node, recorded = Mock(disk=AsyncMock(), blob_waiters=AsyncMock(), config=Mock(libraries=())), []
     view = Mock(job=b"j" * 32, missing=(), shares=(), durable_on=(), manifest=Mock(engine="blender"))
-    supplier = supplying.Supplier(
+    supplier = supplying.MissingFileSupplier(
         node, lambda _: view, AsyncMock(wraps=lambda _, paths, _digests, _folders: recorded.extend(paths))
     )
     supplier.remember, supplier._source = AsyncMock(), lambda _: Source(project)

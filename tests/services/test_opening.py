@@ -21,8 +21,8 @@ from mesh.node.errors import SceneNotKept, TooMuchSubmitted
 from mesh.node.runtime import Node
 from mesh.node.storage.disk import NodeDisk
 from mesh.scenes.folder import NotOfScene
-from mesh.services.jobs.opening import Opening
-from mesh.services.jobs.steering import Steering
+from mesh.services.jobs.opening import JobOpener
+from mesh.services.jobs.terms import TermsResolver
 from tools.harness.jobs import traced_parts
 
 ME = NodeId(b"m" * 32)
@@ -44,9 +44,9 @@ def test_a_scene_that_pushes_itself_out_of_the_cache_is_refused_by_size(tmp_path
         with store, RecordStore(tmp_path / "records.sqlite") as records:
             disk = NodeDisk(store, records, fed.append, lambda _sentence: None)
             node = SimpleNamespace(disk=disk, me=ME, feed=fed.append)
-            opening = Opening(
+            opener = JobOpener(
                 cast(Node, node),
-                cast(Steering, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)),
+                cast(TermsResolver, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)),
                 None,
             )
             files = []
@@ -56,7 +56,7 @@ def test_a_scene_that_pushes_itself_out_of_the_cache_is_refused_by_size(tmp_path
                 files.append(SceneFile(f"{number}.bin", root, size))
             # when it is submitted, then it is refused
             with pytest.raises(SceneNotKept, match=r"The scene \(1\.6 MB\) .* space for 0\.8 MB\."):
-                await opening.open(
+                await opener.open(
                     SubmitRequest(
                         "shot", "ada", tuple(files), "0.bin", (1,), **traced_parts(RenderSettings())
                     ),
@@ -78,16 +78,16 @@ def test_who_has_submitted_all_that_others_remember_is_told_so(tmp_path: Path) -
             views = SimpleNamespace(fits_quota=lambda _manifest: False)
             config = SimpleNamespace(jobs=JobsConfig())
             node = SimpleNamespace(disk=disk, me=ME, feed=fed.append, jobs=views, config=config)
-            opening = Opening(
+            opener = JobOpener(
                 cast(Node, node),
-                cast(Steering, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)),
+                cast(TermsResolver, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)),
                 None,
             )
             root, size = await disk.put_stream(chunks(b"scene"))
             files = (SceneFile("shot.glb", root, size),)
             request = SubmitRequest("shot", "ada", files, "shot.glb", (1,), **traced_parts(RenderSettings()))
             with pytest.raises(TooMuchSubmitted, match="forgotten 7 days after"):
-                await opening.open(request, 1)
+                await opener.open(request, 1)
 
     trio.run(submit)
     assert fed == []
@@ -95,10 +95,10 @@ def test_who_has_submitted_all_that_others_remember_is_told_so(tmp_path: Path) -
 
 def test_a_job_whose_scene_file_was_not_sent_is_none() -> None:
     node = SimpleNamespace()
-    opening = Opening(
-        cast(Node, node), cast(Steering, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)), None
+    opener = JobOpener(
+        cast(Node, node), cast(TermsResolver, SimpleNamespace(policy=lambda terms: terms, jobs=tuple)), None
     )
     files = (SceneFile("shot.glb", Digest(bytes(32)), 1),)
     request = SubmitRequest("shot", "ada", files, "../private.glb", (1,), **traced_parts(RenderSettings()))
     with pytest.raises(NotOfScene, match=r"'\.\./private\.glb' was not submitted with"):
-        trio.run(opening.open, request, 1)
+        trio.run(opener.open, request, 1)

@@ -76,7 +76,7 @@ def _use_additions():
     from mesh.wire.jobs import EditName
     from mesh.wire.roster import Deed
 
-    open_job, write = opening.Opening.open, Dissemination.write_edit
+    open_job, write = opening.JobOpener.open, Dissemination.write_edit
 
     def policy(plain):
         order = FrameOrder.LATER if plain.category == "later" else plain.order
@@ -96,8 +96,8 @@ def _use_additions():
     def statement(plain):
         return _noted(plain, deed=Deed.LATER if plain.deed is Deed.ROTATED else plain.deed)
 
-    opening.Opening.open, Dissemination.write_edit = open_with_notes, write_more
-    _wrap(opening.Opening, "check", policy)
+    opening.JobOpener.open, Dissemination.write_edit = open_with_notes, write_more
+    _wrap(opening.JobOpener, "check", policy)
     _wrap(opening, "Manifest", lambda plain: _noted(plain) if plain.picture.note else plain)
     _wrap(Edits, "draft", _noted)
     _wrap(statements, "_statement", statement)

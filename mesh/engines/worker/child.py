@@ -90,7 +90,7 @@ class NotWritten(FailedHere):
 
 
 class Attempt:
-    """One unit in this process, waiting or running: how the reader thread steers it."""
+    """One unit in this process, waiting or running: the state through which the reader thread controls it."""
 
     def __init__(self, request: RenderUnit, child: RendererChild) -> None:
         self.request = request
@@ -217,7 +217,7 @@ class RendererChild:
         self._job = real
 
     def _read(self) -> None:
-        """Queues units in order, and steers what is under way at once."""
+        """Queues units in order, and applies a message about a running unit at once."""
         while (message := read_message(self._requests)) is not None:
             if isinstance(message, RenderUnit):
                 attempt = self._attempts[message.attempt] = Attempt(message, self)

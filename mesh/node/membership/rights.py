@@ -71,7 +71,7 @@ class NodeRights:
         """Return the proof that this node submitted the job with this policy."""
         return self._prove_member(self._of_job(job, policy))
 
-    def steers(self, submitter: NodeId) -> bool:
+    def may_control(self, submitter: NodeId) -> bool:
         """Return whether this node may edit the jobs of `submitter`."""
         identity = self._identity()
         return identity.node_id == submitter or identity.may(Right.STEER)

@@ -23,7 +23,7 @@ class JobContext:
     """Looks up other jobs."""
     renders: Callable[[NodeId], bool] = lambda _node: True
     """Returns whether a node has any engine."""
-    steers: Callable[[NodeId], bool] = lambda _submitter: True
+    may_control: Callable[[NodeId], bool] = lambda _submitter: True
     """Returns whether this node may manage the jobs of a submitter."""
     sites: Callable[[], Iterable[str]] = tuple
     """Returns the paths of all sites."""
@@ -68,7 +68,9 @@ class JobContext:
     def steered_on(self, submitter: NodeId) -> str:
         """Name the nodes that can manage the jobs of `submitter`. Returns an empty string if this node
         can."""
-        return "" if self.steers(submitter) else " or ".join((*self.members([submitter]), "an admin node"))
+        return (
+            "" if self.may_control(submitter) else " or ".join((*self.members([submitter]), "an admin node"))
+        )
 
     def members(self, nodes: Iterable[NodeId]) -> list[str]:
         """The names of those nodes that have not been removed."""

@@ -97,7 +97,7 @@ def _job_ref(node: Node, job: JobId) -> JobRef:
         return ref
     names = node.directory
     context = JobContext(
-        names.node_name, lambda _job: None, steers=node.rights.steers, removed=names.is_removed
+        names.node_name, lambda _job: None, may_control=node.rights.may_control, removed=names.is_removed
     )
     return replace(ref, where=context.steered_on(view.submitter), is_own=False)
 

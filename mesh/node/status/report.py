@@ -104,7 +104,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         node.directory.node_name,
         look_up,
         node.directory.renders,
-        node.rights.steers,
+        node.rights.may_control,
         node.directory.sites,
         node.directory.off_hours,
         node.directory.out_of_reach,

@@ -71,7 +71,7 @@ _SILENT_SECONDS = 60.0
 
 
 @dataclass(frozen=True, slots=True)
-class Depot:
+class DeliveryContext:
     """What the deliverers of one node share."""
 
     host: DeliveryHost
@@ -92,11 +92,11 @@ class Depot:
 
 class Deliverer:
     def __init__(
-        self, depot: Depot, record: DeliveryRecord, frames: Sequence[int], *, saved: bool = False
+        self, context: DeliveryContext, record: DeliveryRecord, frames: Sequence[int], *, saved: bool = False
     ) -> None:
         """`frames` are all frames of the job. `saved` means that the record was read from the disk."""
-        host = depot.host
-        self._depot, self._host = depot, host
+        host = context.host
+        self._context, self._host = context, host
         self.frames = frames
         self.record = record
         self.due = record.due(frames)
@@ -112,9 +112,9 @@ class Deliverer:
         self._saved = record if saved else None
         self._collector: Collector | None = None
         self._guard: RestartGuard | None = None
-        self._shared = SharedWriting(host.volumes, host.views, host.feed, depot.threads)
+        self._shared = SharedWriting(host.volumes, host.views, host.feed, context.threads)
         self._follow_up = host.confirm and FollowUp(host.views, host.feed, host.confirm, self._in_thread)
-        self._ownership = FileOwnership(depot.owners, host, frames, self._in_thread)
+        self._ownership = FileOwnership(context.owners, host, frames, self._in_thread)
         self._changes = 0
         self._has_announced = self._has_checked_written = False
         self.packaging = trio.CancelScope()
@@ -201,7 +201,7 @@ class Deliverer:
         """They are read from the data folder, so a destination that hangs does not hold this up."""
         job = self.record.job
         submitted_ms = manifest.submitted_ms if (manifest := self._host.views.manifest(job)) else 0
-        return await trio.to_thread.run_sync(self._depot.baselines.of, job, self.frames, submitted_ms)
+        return await trio.to_thread.run_sync(self._context.baselines.of, job, self.frames, submitted_ms)
 
     async def leave_old_place(self) -> None:
         if self._host.volumes and not self.is_foreign:
@@ -209,10 +209,10 @@ class Deliverer:
 
     async def save(self) -> None:
         """Raises HomeUnwritable."""
-        async with self._depot.saving:
+        async with self._context.saving:
             record = self.record
             if record != self._saved:
-                await trio.to_thread.run_sync(self._depot.shelf.keep, record)
+                await trio.to_thread.run_sync(self._context.shelf.keep, record)
                 self._saved = record
 
     async def try_to_save(self) -> None:
@@ -240,7 +240,7 @@ class Deliverer:
         new, is_overwritten = self._ownership.with_losses(new, ownership)
         self._set(new)
         if is_overwritten:
-            self._depot.mark_overwritten(record.job)
+            self._context.mark_overwritten(record.job)
         self._owners_read = max(self._owners_read, changes)
 
     async def try_to_check_owners(self) -> None:
@@ -252,7 +252,7 @@ class Deliverer:
         """If so, it may share files with any job in its folder."""
         with suppress(OSError):
             folder = self.record.place.pattern.folder
-            return await self._in_thread(self._depot.owners.has_extra_files, self.record.job.hex(), folder)
+            return await self._in_thread(self._context.owners.has_extra_files, self.record.job.hex(), folder)
         return True
 
     def rivals(self, deliverers: Iterable[Deliverer]) -> list[Deliverer]:
@@ -288,7 +288,7 @@ class Deliverer:
         # If the job is resubmitted, its successor may take the names from these owners again.
         previous = await self._ownership.release(record)
         self._set(replace(self.record, claimed=False, succeeds=previous))
-        await self._depot.review_rivals(self, True)
+        await self._context.review_rivals(self, True)
 
     def _watch(self) -> None:
         if self._progress.expects_more():
@@ -371,13 +371,13 @@ class Deliverer:
             return
         if self._host.views.ended_frames(record.job)[0]:
             self._has_announced = True
-            await self._depot.review_rivals(self, True)
+            await self._context.review_rivals(self, True)
 
     async def _on_own_drive(self, place: Place, work: Callable[[], T]) -> T:
         """Calls `work` in a thread, unless another drive has taken the mount point. Raises OtherDrive."""
 
         def checked() -> T:
-            self._depot.drives.check_same_drive(place.mount, place.real_folder)
+            self._context.drives.check_same_drive(place.mount, place.real_folder)
             return work()
 
         return await self._in_thread(checked)
@@ -385,7 +385,7 @@ class Deliverer:
     async def _follow_moved_folder(self) -> bool:
         """Takes the folder's new mount point if the user has said that its drive is gone. Returns whether that is so."""
         place = self.record.place
-        if not await self._in_thread(self._depot.drives.is_forgotten, place.mount):
+        if not await self._in_thread(self._context.drives.is_forgotten, place.mount):
             return False
         mount = await self._in_thread(mount_point, place.real_folder)
         if self.record.place is place:
@@ -421,7 +421,7 @@ class Deliverer:
                 try:
                     if done := await self._write_frame(collector, guard, frame):
                         written.append(done)
-                        self._depot.arrived(job, done)
+                        self._context.arrived(job, done)
                         if await self._is_spared(collector, done):
                             spared.add(frame)
                 except NameTaken as error:
@@ -434,7 +434,7 @@ class Deliverer:
             await self._in_thread(place.close, job, [file for done in written for file, _ in done.files])
             collector.client.close()
             if written:
-                await self._depot.review_rivals(self, len(written) >= len(self.due))
+                await self._context.review_rivals(self, len(written) >= len(self.due))
             if written and self._changes == changes:
                 self._set(
                     self.record.with_written([done.frame for done in written if done.frame not in spared])
@@ -456,8 +456,8 @@ class Deliverer:
     async def _current_guard(self) -> RestartGuard:
         if self._guard is not None:
             return self._guard
-        depot, record, changes = self._depot, self.record, self._changes
-        guard = RestartGuard(record, await self.baselines(), depot.uptime, depot.records)
+        context, record, changes = self._context, self.record, self._changes
+        guard = RestartGuard(record, await self.baselines(), context.uptime, context.records)
         if self._changes == changes:
             self._guard = guard
         return guard
@@ -489,21 +489,21 @@ class Deliverer:
 
     def _yield_to_later_jobs(self, record: DeliveryRecord, due: frozenset[int]) -> None:
         """It blocks. The drive may have had another mount point since the last turn."""
-        depot, place = self._depot, record.place
-        if mounts := set(depot.drives.known()) - {place.mount}:
+        context, place = self._context, record.place
+        if mounts := set(context.drives.known()) - {place.mount}:
             job = record.job.hex()
             yield_to_later_jobs(
-                depot.records(), depot.owners, job, record.pattern, due, place.real_folder, mounts
+                context.records(), context.owners, job, record.pattern, due, place.real_folder, mounts
             )
 
     async def _is_spared(self, collector: Collector, written: FrameWritten) -> bool:
         """Whether an update has kept a file of this frame that is not of its job."""
         if not (written.kept and collector.may_replace):
             return False
-        return bool(await self._in_thread(old_files, self._depot.records(), self.record.job.hex(), written))
+        return bool(await self._in_thread(old_files, self._context.records(), self.record.job.hex(), written))
 
     async def _warn_of_old_files(self, written: Sequence[FrameWritten]) -> None:
-        record, records = self.record, self._depot.records
+        record, records = self.record, self._context.records
         warnings = []
         if record.destination.skip_existing and any(frame.kept for frame in written):
             warnings.append(await self._in_thread(mixed_frames_warning, records(), record.job.hex(), written))
@@ -562,7 +562,7 @@ class Deliverer:
             self._collector = None
 
     def _new_collector(self) -> Collector:
-        depot, record = self._depot, self.record
+        context, record = self._context, self.record
         place, look = record.place, record.destination.look
         return Collector(
             self._host.connect(),
@@ -572,8 +572,10 @@ class Deliverer:
             place.pattern,
             place.work(record.job),
             look,
-            owners=depot.owners,
-            may_replace=partial(may_replace, depot.records(), record) if record.destination.update else None,
+            owners=context.owners,
+            may_replace=partial(may_replace, context.records(), record)
+            if record.destination.update
+            else None,
         )
 
     async def _check_package(self) -> Problem | None:
@@ -602,7 +604,7 @@ class Deliverer:
         finally:
             self.waiting = None
         if written:
-            await self._depot.review_rivals(self, True)
+            await self._context.review_rivals(self, True)
         if written is not None and self._changes == changes:
             self._set(self.record.with_written(self.frames) if written else self.record.ceding(self.frames))
 
@@ -622,6 +624,6 @@ class Deliverer:
     async def _in_thread(self, function: Callable[..., T], *arguments: object) -> T:
         self._calling_since = time.monotonic()
         try:
-            return await self._depot.threads.run(self.record.place.mount, partial(function, *arguments))
+            return await self._context.threads.run(self.record.place.mount, partial(function, *arguments))
         finally:
             self._calling_since = math.inf

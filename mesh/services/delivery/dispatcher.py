@@ -17,7 +17,7 @@ from mesh.model.ids import JobId, short
 from mesh.model.problems.problem import Problem
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
-from mesh.services.delivery.deliverer import Deliverer, Depot
+from mesh.services.delivery.deliverer import Deliverer, DeliveryContext
 from mesh.services.delivery.hook import run_hook
 from mesh.services.delivery.lost_destinations import LostDestinations
 from mesh.services.delivery.succession import Successions
@@ -40,7 +40,7 @@ _SILENCE_CHECK_SECONDS = 10.0
 class Dispatcher:
     def __init__(
         self,
-        depot: Depot,
+        context: DeliveryContext,
         deliverers: dict[JobId, Deliverer],
         successions: Successions,
         takeovers: Takeovers,
@@ -50,8 +50,8 @@ class Dispatcher:
         lost: LostDestinations,
         on_problem: Callable[[JobId], None],
     ) -> None:
-        self._host = depot.host
-        self._depot = depot
+        self._host = context.host
+        self._context = context
         self._deliverers = deliverers
         self._successions = successions
         self._takeovers = takeovers
@@ -78,7 +78,7 @@ class Dispatcher:
         try:
             await self._run()
         finally:
-            self._depot.uptime.save()
+            self._context.uptime.save()
 
     async def _run(self) -> None:
         revision = self._host.revision
@@ -106,9 +106,9 @@ class Dispatcher:
         return trio.current_time() + _SILENCE_CHECK_SECONDS if is_working else math.inf
 
     def _forget_unused(self, known: set[str]) -> None:
-        self._depot.owners.forget_unused(known)
+        self._context.owners.forget_unused(known)
         with suppress(OSError):
-            self._depot.records().forget_unused(known)
+            self._context.records().forget_unused(known)
 
     def dispatch(self, nursery: trio.Nursery) -> float:
         """Starts the deliverers that have something to do, and returns when the next one will."""
@@ -158,7 +158,7 @@ class Dispatcher:
                 self._busy.discard(folder)
                 self._close_writers_at = trio.current_time() + _WRITER_SECONDS
         if folder is not None:
-            self._depot.uptime.save_now_and_then()
+            self._context.uptime.save_now_and_then()
         record = deliverer.record
         if not deliverer.problem:
             self._unsettled.pop(record.job, None)
@@ -224,5 +224,5 @@ class Dispatcher:
             deliverer.is_serving = False
         del self._deliverers[job]
         with suppress(OSError):  # it is found again at the next start
-            self._depot.baselines.forget(job)
-            self._depot.shelf.forget(job)
+            self._context.baselines.forget(job)
+            self._context.shelf.forget(job)

@@ -47,7 +47,7 @@ class DeliveryHost:
     writers: Writers = field(default_factory=Writers)
     volumes: tuple[Volume, ...] = ()
     hook: DeliveryConfig = field(default_factory=DeliveryConfig)
-    steers: Callable[[NodeId], bool] = lambda _submitter: True
+    may_control: Callable[[NodeId], bool] = lambda _submitter: True
     """Whether this node may change the jobs of that submitter."""
     is_removed: Callable[[NodeId], bool] = lambda _node: False
     has_older_nodes: Callable[[], bool] = lambda: False
@@ -80,7 +80,7 @@ class DeliveryHost:
             write_package,
             volumes=node.config.paths,
             hook=node.config.delivery,
-            steers=node.rights.steers,
+            may_control=node.rights.may_control,
             confirm=Confirmer(node).confirm,
             store=node.disk.store,
             listen=node.listeners.append,

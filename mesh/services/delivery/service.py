@@ -37,7 +37,7 @@ from mesh.node.errors import HomeUnwritable
 from mesh.node.status.relations import without_review
 from mesh.packages.errors import BadPackageRequest
 from mesh.services.delivery.baselines import Baselines
-from mesh.services.delivery.deliverer import Deliverer, Depot
+from mesh.services.delivery.deliverer import Deliverer, DeliveryContext
 from mesh.services.delivery.dispatcher import Dispatcher
 from mesh.services.delivery.former_packages import former_packages
 from mesh.services.delivery.host import DeliveryHost
@@ -82,7 +82,7 @@ class Deliveries:
         self.on_problem: Callable[[JobId], None] = lambda _job: None
         """Called when a delivery has a problem. Its job may have ended long ago."""
         uptime = Uptime(paths)
-        self._depot = Depot(
+        self._context = DeliveryContext(
             host,
             shelf,
             self._arrived,
@@ -101,15 +101,15 @@ class Deliveries:
             manifest = host.views.manifest(record.job)
             frames = () if manifest is None else manifest.frames
             self._deliverers[record.job] = Deliverer(
-                self._depot, record.after_restart(), frames, saved=record.job in stored
+                self._context, record.after_restart(), frames, saved=record.job in stored
             )
-        self._depot.baselines.forget_all_but(self._deliverers)
+        self._context.baselines.forget_all_but(self._deliverers)
         for mount in {record.place.mount for record in stored.values()}:  # 0.4.0 has them only there
             self._drives.remember_unless_forgotten(mount)
-        self._successions = Successions(self._depot, self._deliverers, self._install, self.verdicts.inherit)
+        self._successions = Successions(self._context, self._deliverers, self._install, self.verdicts.inherit)
         self._lost = LostDestinations(host, self._deliverers, self.verdicts)
         self._dispatcher = Dispatcher(
-            self._depot,
+            self._context,
             self._deliverers,
             self._successions,
             self._takeovers,
@@ -224,7 +224,7 @@ class Deliveries:
             await in_own_thread(partial(self._drives.check_mounted, record.place.folder))
         pattern, frames = record.place.pattern, record.chosen(view.manifest.frames)
         await in_own_thread(
-            lambda: check_spares_originals(self._depot.records().recipe(job.hex()), pattern, frames)
+            lambda: check_spares_originals(self._context.records().recipe(job.hex()), pattern, frames)
         )
         async with self._changing.setdefault((job, name_key(record.place.real_folder)), trio.Lock()):
             is_new_request = destination.overwrite or not (old and record.writes_like(old.record))
@@ -278,13 +278,15 @@ class Deliveries:
             raise BadPackageRequest(reason=reason)
         if overwrite and deliverer.record.held:
             await self._take_baseline(deliverer.record, deliverer.frames)
-            await self._install(Deliverer(self._depot, replace(deliverer.record, held=""), deliverer.frames))
+            await self._install(
+                Deliverer(self._context, replace(deliverer.record, held=""), deliverer.frames)
+            )
             return
         with suppress(OSError):  # the write reports what is wrong with the disk
             if bool(deliverer.due) or await in_own_thread(partial(order.is_there, place)):
                 return
         await self._install(
-            Deliverer(self._depot, deliverer.record.with_outdated(deliverer.frames), deliverer.frames)
+            Deliverer(self._context, deliverer.record.with_outdated(deliverer.frames), deliverer.frames)
         )
 
     async def _with_progress(self, record: DeliveryRecord) -> DeliveryRecord:
@@ -328,7 +330,7 @@ class Deliveries:
             with suppress(MeshError):  # the frames are written all the same
                 await self._take(record, frames, Existing.OVERWRITE, partial(self._is_newer, view.manifest))
         record = replace(record, claimed=True)
-        copy = Deliverer(self._depot, record, view.manifest.frames)
+        copy = Deliverer(self._context, record, view.manifest.frames)
         await self._takeovers.review_rivals(copy)
         if report.copy or not self._may_deliver(job, view.submitter):
             return
@@ -388,14 +390,14 @@ class Deliveries:
             await in_own_thread(partial(place.check, foreign, existing))
             await self._take(record, due, existing, keeps)
         deliverer = Deliverer(
-            self._depot, replace(record, claimed=record.destination.deliver), manifest.frames
+            self._context, replace(record, claimed=record.destination.deliver), manifest.frames
         )
         await deliverer.save()
         return deliverer
 
     async def _take_baseline(self, record: DeliveryRecord, frames: Sequence[int], asked_ns: int = 0) -> None:
         """Call it after the claim, when older jobs no longer write these files. Raises HomeUnwritable."""
-        await in_own_thread(partial(self._depot.baselines.take, record, frames, asked_ns))
+        await in_own_thread(partial(self._context.baselines.take, record, frames, asked_ns))
 
     async def _take(
         self,

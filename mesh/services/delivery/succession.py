@@ -15,7 +15,7 @@ from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import format_frames
 from mesh.model.ids import JobId
 from mesh.node.errors import HomeUnwritable
-from mesh.services.delivery.deliverer import Deliverer, Depot
+from mesh.services.delivery.deliverer import Deliverer, DeliveryContext
 from mesh.services.delivery.place import existing_of
 from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
@@ -24,14 +24,14 @@ from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 class Successions:
     def __init__(
         self,
-        depot: Depot,
+        context: DeliveryContext,
         deliverers: Mapping[JobId, Deliverer],
         install: Callable[[Deliverer], Awaitable[None]],
         inherit_recipe: Callable[[JobId, JobId], Awaitable[None]],
     ) -> None:
         self._inherit_recipe = inherit_recipe
-        self._host = depot.host
-        self._depot = depot
+        self._host = context.host
+        self._context = context
         self._deliverers = deliverers
         self._install = install
         self._carrying: dict[JobId, trio.Event] = {}
@@ -91,9 +91,9 @@ class Successions:
         record = _inherited(job, frames, old, rivals, chain, in_chain, is_foreign=is_foreign)
         relatives = (one for one in rivals if one.record.job in chain)
         added = set(frames).difference(old.frames, *(one.frames for one in relatives))
-        new = Deliverer(self._depot, record, frames)
+        new = Deliverer(self._context, record, frames)
         with suppress(HomeUnwritable):  # a resubmission is no new request, so it lifts no hold
-            await trio.to_thread.run_sync(self._depot.baselines.save, job, await old.baselines())
+            await trio.to_thread.run_sync(self._context.baselines.save, job, await old.baselines())
         with trio.move_on_after(DISK_SECONDS):
             if record.destination.deliver and added and not (is_foreign or record.package):
                 await self._take_added(record, added)
@@ -108,7 +108,7 @@ class Successions:
     ) -> set[int]:
         """Those `frames` of the record's place that belong to any of `jobs`, and to no other job."""
         ids = {job.hex() for job in jobs}
-        read = partial(self._depot.owners.of, record.job.hex(), record.place.pattern, frames)
+        read = partial(self._context.owners.of, record.job.hex(), record.place.pattern, frames)
         try:
             others = (await in_own_thread(read)).others if ids else {}
         except (OSError, MeshError):
@@ -125,8 +125,8 @@ class Successions:
 
         def take() -> None:
             place.check_reachable()
-            self._depot.owners.take(record.job.hex(), place.pattern, frames, existing)
-            self._depot.baselines.take(record, sorted(frames))
+            self._context.owners.take(record.job.hex(), place.pattern, frames, existing)
+            self._context.baselines.take(record, sorted(frames))
 
         with suppress(OSError, MeshError):  # the delivery reports what is wrong with the disk
             await in_own_thread(take)

@@ -16,7 +16,7 @@ from mesh.node.runtime import Node
 from mesh.node.status.report import reasons
 from mesh.sched import events as sched
 from mesh.sched.view_types import JobView
-from mesh.services.jobs.steering import BadTerms
+from mesh.services.jobs.terms import BadTerms
 from mesh.wire.effects import EventBatch
 from mesh.wire.jobs import EditName
 
@@ -50,7 +50,7 @@ class ControlWouldBeIgnored(MeshError):
 
 def check_right(node: Node, view: JobView, action: str) -> None:
     """Raises NotYourJob."""
-    if not node.rights.steers(view.submitter):
+    if not node.rights.may_control(view.submitter):
         raise NotYourJob(
             name=view.manifest.name, owner=node.directory.node_name(view.submitter), action=action
         )
@@ -60,7 +60,7 @@ def act(node: Node, view: JobView, action: JobAction) -> None:
     """Raises NotYourJob, and JobHasEnded if it is too late for the job and all its parts."""
     if action is JobAction.RETRY and view.waits.on_others:
         node.feed(sched.ContinueWithoutOffline(view.job))
-        if not node.rights.steers(view.submitter):
+        if not node.rights.may_control(view.submitter):
             return
     check_right(node, view, action.value)
     events: dict[JobAction, _Event] = {

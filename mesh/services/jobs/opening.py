@@ -34,7 +34,7 @@ from mesh.scenes.folder import NotOfScene
 from mesh.sched import events as sched
 from mesh.services.delivery.service import Deliveries
 from mesh.services.jobs.bakes import BakeLinker
-from mesh.services.jobs.steering import BadTerms, Steering
+from mesh.services.jobs.terms import BadTerms, TermsResolver
 from mesh.services.requests.service import RequestService
 from mesh.wire.codec import Unencodable, job_id
 from mesh.wire.jobs import EditName
@@ -42,23 +42,23 @@ from mesh.wire.jobs import EditName
 _MAX_QUEUE_NAME = 64
 
 
-class Opening:
+class JobOpener:
     def __init__(
         self,
         node: Node,
-        steering: Steering,
+        resolver: TermsResolver,
         deliveries: Deliveries,
         remember: Callable[[Digest, Source], Awaitable[None]] | None = None,
     ) -> None:
         """`remember` is called with the tree of each job whose files were read on this machine."""
         self._node = node
-        self._steering = steering
+        self._resolver = resolver
         self._deliveries = deliveries
         self._remember = remember
         self.bakes = BakeLinker(node)
 
     def check(self, request: CheckRequest | SubmitRequest) -> JobPolicy:
-        """Its terms. Raises what `Steering.policy` raises."""
+        """Validate the request's terms, and return its policy. Raises what `TermsResolver.policy` raises."""
         texts = [text for words in _provenance(request.terms).values() for text in words]
         if len(request.terms.queued_with) > _MAX_QUEUE_NAME or not request.terms.queued_with.isprintable():
             raise BadTerms(reason=f"its `queued_with` must be at most {_MAX_QUEUE_NAME} printable characters")
@@ -68,11 +68,11 @@ class Opening:
             )
         if request.terms.progressive is not None:
             stills.check_limits(request.terms.progressive)
-        return self._steering.policy(request.terms)
+        return self._resolver.policy(request.terms)
 
     async def open(self, request: SubmitRequest, submitted_ms: int) -> JobId:
-        """Returns once the job is on the disk, so that it outlives this node's process. The same request of the same
-        time is the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
+        """Returns once the job is on the disk, so that it survives a crash. The same request with the same
+        time gives the same job. Raises as `check` does, and BadFrameSet, BadOptions, NotOfScene, BadTree, DiskFull, SceneNotKept, TooMuchSubmitted."""
         return await self.bakes.open(request, submitted_ms, self._open)
 
     async def open_attempt(self, request: SubmitRequest, requests: RequestService, now_ms: int) -> JobId:
@@ -105,7 +105,7 @@ class Opening:
             raise NotOfScene(name=request.entry)
         check_limits(len(entries), sum(file.size for file in entries))
         scene_root = scene_root or await node.disk.put_tree(entries)
-        # What is not of a job yet may have been evicted, for its own last files even.
+        # No job pins these blocks yet, so even the upload of the scene's last files may have evicted them.
         stored = await node.disk.survey(scene_root)
         if stored.missing:
             raise SceneNotKept(
@@ -148,7 +148,7 @@ class Opening:
     ) -> JobId:
         node = self._node
         policy = self.check(request)
-        owner = self._steering.jobs((request.terms.part_of,) if request.terms.part_of else ())
+        owner = self._resolver.jobs((request.terms.part_of,) if request.terms.part_of else ())
         manifest, parts = await self.manifest_of(request, policy, submitted_ms)
         if (baked := self.bakes.existing(manifest, policy)) is not None:
             return baked

@@ -158,7 +158,7 @@ class NodeJobOperations:
         graph, node = self._views.graph, self._node
         related = dict.fromkeys(one for job in doomed for one in graph.downstream(job) if one not in doomed)
         for view, chain in [(one, graph.successors(one.job)) for one in map(self._views.job, related) if one]:
-            if not node.rights.steers(view.submitter):
+            if not node.rights.may_control(view.submitter):
                 continue
             if chain and chain[0] in doomed and (kept := [one for one in chain if one not in doomed]):
                 node.feed(sched.EditJobRegister(view.job, EditName.SUCCESSOR, words=(kept[0].hex(),)))

@@ -33,7 +33,7 @@ class Dependents:
 
     def record(self) -> list[str]:
         """Return a note for each job that is now outdated."""
-        if self.unaffected and self._node.rights.steers(self._job.submitter):
+        if self.unaffected and self._node.rights.may_control(self._job.submitter):
             words = tuple(one.job.hex() for one in self.unaffected[:MOST_JOBS])
             self._node.feed(sched.EditJobRegister(self._job.job, EditName.UNAFFECTED, words=words))
         told = reasons(self._node)

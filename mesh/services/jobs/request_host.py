@@ -18,12 +18,12 @@ from mesh.node.status.report import job_status
 from mesh.sched.events import ReportWarning
 from mesh.services.delivery.service import Deliveries
 from mesh.services.jobs import actions
-from mesh.services.jobs.steering import Steering
+from mesh.services.jobs.terms import TermsResolver
 
 
 class NodeJobs:
-    def __init__(self, node: Node, steering: Steering, deliveries: Deliveries) -> None:
-        self._node, self._steering = node, steering
+    def __init__(self, node: Node, resolver: TermsResolver, deliveries: Deliveries) -> None:
+        self._node, self._resolver = node, resolver
         self._describe, self.replacement = deliveries.describe, deliveries.replacement
 
     def status(self, job: JobId) -> JobStatus | None:
@@ -56,7 +56,7 @@ class NodeJobs:
             if edits.paused is not None and edits.paused != (view.state is JobState.PAUSED):
                 actions.act(self._node, view, JobAction.PAUSE if edits.paused else JobAction.RESUME)
             if change != NO_CHANGE:
-                actions.edit(self._node, view, self._steering.edits(job, change, view.manifest.frames))
+                actions.edit(self._node, view, self._resolver.edits(job, change, view.manifest.frames))
         except JobHasEnded:
             pass
         except MeshError as error:  # for example, an excluded machine has been removed since

@@ -11,7 +11,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.problems.actions import frames_option, job_command
 from mesh.model.rerenders import Rerender
 from mesh.node.errors import UnknownFrame
-from mesh.services.jobs.steering import MOST_LIMIT
+from mesh.services.jobs.terms import MAX_LIMIT
 
 MAX_RERENDERS = 128
 """Different frame sets for one job. All edits of a job must fit into one message."""
@@ -49,7 +49,7 @@ def frames_to_rerender(
         unknown = [frame for frame in named if not (chosen and own[0] <= frame <= own[-1])]
         if unknown:
             raise UnknownFrame(name=manifest.name, frame=format_frames(unknown), frames=format_frames(own))
-    if len(text) > MOST_LIMIT or not few_ranges(text):
+    if len(text) > MAX_LIMIT or not few_ranges(text):
         raise FramesTooScattered()
     if len({text, *(one.frames for one in earlier)}) > MAX_RERENDERS:
         command = job_command("resubmit", job, *frames_option(format_frames(chosen)))

@@ -29,8 +29,8 @@ from mesh.sched.view_types import JobView
 from mesh.services.farm import Farm
 from mesh.services.jobs.actions import check_right
 from mesh.services.jobs.outdating import Dependents, label
-from mesh.services.jobs.steering import BadTerms
 from mesh.services.jobs.successor import current_terms, joining, reading, result_options_of, successor_request
+from mesh.services.jobs.terms import BadTerms
 from mesh.wire.jobs import EditName, Participation
 
 
@@ -82,7 +82,8 @@ class Resubmitter:
             part
             for part in parts
             if kind_of(part.manifest) in (Kind.MOVIE, Kind.PACKAGE) and not graph.successors(part.job)
-            if part.submitter in (old.submitter, self._node.me) and self._node.rights.steers(old.submitter)
+            if part.submitter in (old.submitter, self._node.me)
+            and self._node.rights.may_control(old.submitter)
         ]
 
     async def _submit(self, old: JobView, changes: ResubmitRequest) -> JobId:
@@ -198,7 +199,7 @@ class Resubmitter:
     def _redirect(self, dependent: JobView, old: JobId, new: JobId) -> list[str]:
         """Make a dependent name the new job itself, which nodes of 0.1.0 understand too."""
         after = [new if job == old else job for job in dependent.after]
-        if self._node.rights.steers(dependent.submitter):
+        if self._node.rights.may_control(dependent.submitter):
             words = tuple(job.hex() for job in after)
             self._node.feed(sched.EditJobRegister(dependent.job, EditName.AFTER, words=words))
         if new in self._views.after(dependent.job):

@@ -35,8 +35,8 @@ from mesh.node.live.service import LiveService
 from mesh.node.loading import load_module
 from mesh.node.previews.decoder import FrameDecoder
 from mesh.node.runtime import Node
-from mesh.services.jobs.opening import Opening
-from mesh.services.jobs.steering import BadTerms
+from mesh.services.jobs.opening import JobOpener
+from mesh.services.jobs.terms import BadTerms
 from mesh.services.live.camera import CameraOwnership
 from mesh.wire.codec import Unencodable, encode_record
 from mesh.wire.live import PictureRole
@@ -47,8 +47,8 @@ if TYPE_CHECKING:
 
 
 class NodeLive:
-    def __init__(self, node: Node, opening: Opening, decoder: FrameDecoder) -> None:
-        self._node, self._opening, self._decoder = node, opening, decoder
+    def __init__(self, node: Node, opener: JobOpener, decoder: FrameDecoder) -> None:
+        self._node, self._opener, self._decoder = node, opener, decoder
         self._service = LiveService(node)
         self._colors: dict[Manifest, SceneColors] = {}
         self._held: set[Digest] = set()
@@ -132,8 +132,8 @@ class NodeLive:
         if not request.frames:
             raise BadRequest(reason="body.frames must have the frame to show")
         request = replace(request, terms=replace(request.terms, mix_builds=False))  # all share one frame
-        policy = self._opening.check(request)
-        manifest, _ = await self._opening.manifest_of(request, policy, time.time_ns() // 1_000_000)
+        policy = self._opener.check(request)
+        manifest, _ = await self._opener.manifest_of(request, policy, time.time_ns() // 1_000_000)
         try:
             encode_record(manifest)
         except Unencodable as error:

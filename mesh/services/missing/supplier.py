@@ -69,7 +69,7 @@ class UploadOutside(MeshError):
     kind = "UploadOutside"
 
 
-class Supplier:
+class MissingFileSupplier:
     def __init__(
         self,
         node: Node,
@@ -130,7 +130,7 @@ class Supplier:
         """Raises NotYourJob, NotWaitedFor, BadDecision, UploadOutside and CannotUpload. Then nothing has changed."""
         view, mistakes = self._view(job), Mistakes()
         name = view.manifest.name
-        if not self._node.rights.steers(view.submitter):
+        if not self._node.rights.may_control(view.submitter):
             owner = self._node.directory.node_name(view.submitter)
             raise NotYourJob(name=name, owner=owner, action="change")
         upload, without = (

@@ -10,7 +10,7 @@ from mesh.model.ids import JobId, NodeId
 from mesh.model.policy import FrameOrder, JobPolicy
 from mesh.node.errors import UnknownJob, UnknownNode
 from mesh.sched.events import EditJobRegister
-from mesh.services.jobs.steering import BadTerms, Steering
+from mesh.services.jobs.terms import BadTerms, TermsResolver
 from mesh.wire.jobs import EditName
 
 OWN = tuple(range(1, 25))
@@ -29,22 +29,22 @@ def find_job(text: str) -> JobId:
     return LAYOUT
 
 
-STEERING = Steering(ME, find_node, find_job)
+RESOLVER = TermsResolver(ME, find_node, find_job)
 
 
 def test_terms_become_a_policy_with_ids_for_names() -> None:
     terms = JobTerms(
         2, "film", ("gpu", "gpu"), ("local", "ada", "local"), 4, FrameOrder.SCATTERED, ("layout",), True, 9
     )
-    assert STEERING.policy(terms) == JobPolicy(
+    assert RESOLVER.policy(terms) == JobPolicy(
         2, "film", ("gpu",), (ME, ADA), 4, FrameOrder.SCATTERED, (LAYOUT,), True, 9
     )
-    assert STEERING.policy(JobTerms()) == JobPolicy()
+    assert RESOLVER.policy(JobTerms()) == JobPolicy()
 
 
 def test_each_thing_to_change_is_one_edit() -> None:
     change = JobChange(3, "film", (), ("ada",), "1-3,4", ("layout",), exclude=("local",), include=("ada",))
-    assert STEERING.edits(JOB, change, OWN) == [
+    assert RESOLVER.edits(JOB, change, OWN) == [
         EditJobRegister(JOB, EditName.PRIORITY, number=3),
         EditJobRegister(JOB, EditName.CATEGORY, words=("film",)),
         EditJobRegister(JOB, EditName.TAGS),
@@ -69,7 +69,7 @@ def test_each_thing_to_change_is_one_edit() -> None:
 )
 def test_terms_that_make_no_sense_are_refused(terms: JobTerms, error: type[Exception], reason: str) -> None:
     with pytest.raises(error, match=reason):
-        STEERING.policy(terms)
+        RESOLVER.policy(terms)
 
 
 @pytest.mark.parametrize(
@@ -78,21 +78,21 @@ def test_terms_that_make_no_sense_are_refused(terms: JobTerms, error: type[Excep
 )
 def test_a_limit_must_be_a_short_frame_set(frames: str, error: type[Exception]) -> None:
     with pytest.raises(error):
-        STEERING.edits(JOB, JobChange(frames=frames), OWN)
+        RESOLVER.edits(JOB, JobChange(frames=frames), OWN)
 
 
 def test_a_limit_to_frames_that_the_job_has_not_is_refused() -> None:
     with pytest.raises(BadTerms, match=r"it has none of the frames 900-910 \(its frames are 1-24"):
-        STEERING.edits(JOB, JobChange(frames="900-910"), OWN)
-    assert STEERING.edits(JOB, JobChange(frames="20-910"), OWN) != []
+        RESOLVER.edits(JOB, JobChange(frames="900-910"), OWN)
+    assert RESOLVER.edits(JOB, JobChange(frames="20-910"), OWN) != []
 
 
 def test_a_change_of_nothing_is_refused() -> None:
     with pytest.raises(BadTerms, match="no change was requested"):
-        STEERING.edits(JOB, JobChange(), OWN)
+        RESOLVER.edits(JOB, JobChange(), OWN)
 
 
 def test_a_job_cannot_come_after_very_many() -> None:
     with pytest.raises(BadTerms, match="at most 64 jobs"):
-        STEERING.edits(JOB, JobChange(after=("layout",) * 65), OWN)
-    assert STEERING.edits(JOB, JobChange(after=()), OWN) == [EditJobRegister(JOB, EditName.AFTER)]
+        RESOLVER.edits(JOB, JobChange(after=("layout",) * 65), OWN)
+    assert RESOLVER.edits(JOB, JobChange(after=()), OWN) == [EditJobRegister(JOB, EditName.AFTER)]

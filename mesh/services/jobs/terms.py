@@ -1,4 +1,4 @@
-"""What people ask of a job, in the scheduler's terms: names become ids, and what makes no sense is refused."""
+"""Validates a job's terms and changes, and converts them to the scheduler's policy and edits."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from mesh.wire.jobs import EditName, Participation
 
 T = TypeVar("T")
 
-MOST_LIMIT = 1000
+MAX_LIMIT = 1000
 
 
 class BadTerms(MeshError):
@@ -30,8 +30,8 @@ class BadTerms(MeshError):
     exit_code = ExitCode.USAGE
 
 
-class Steering:
-    """`find_node` and `find_job` resolve what people call things, and raise for what they do not know."""
+class TermsResolver:
+    """`find_node` and `find_job` resolve a name to an ID, and raise if it is unknown."""
 
     def __init__(
         self, me: NodeId, find_node: Callable[[str], NodeId], find_job: Callable[[str], JobId]
@@ -41,7 +41,7 @@ class Steering:
         self._find_job = find_job
 
     def policy(self, terms: JobTerms) -> JobPolicy:
-        """Raises all that is wrong: BadTerms, UnknownNode, AmbiguousNode, UnknownJob, AmbiguousJob."""
+        """Raises every error together: BadTerms, UnknownNode, AmbiguousNode, UnknownJob, AmbiguousJob."""
         mistakes = Mistakes()
         policy = JobPolicy(order=terms.order, paused=terms.paused)
         with mistakes:
@@ -64,9 +64,9 @@ class Steering:
         return policy
 
     def edits(self, job: JobId, change: JobChange, frames: Sequence[int]) -> list[sched.EditJobRegister]:
-        """One write for each thing to change of a job of these frames; nothing is written unless all of it makes sense.
+        """Return one edit for each changed setting. `frames` are the job's frames.
 
-        Raises as `policy` does, and BadTerms where nothing is to be changed, and BadFrameSet.
+        Raises what `policy` raises, BadFrameSet, and BadTerms if the change is empty.
         """
         mistakes = Mistakes()
         edits: list[sched.EditJobRegister] = []
@@ -121,7 +121,7 @@ class Steering:
 
 
 def _each(find: Callable[[str], T], names: tuple[str, ...]) -> tuple[T, ...]:
-    """What each name stands for, once. Raises for every name that stands for nothing."""
+    """Resolve the names, without duplicates. Raises the errors of all unknown names together."""
     mistakes = Mistakes()
     found: dict[T, None] = {}
     for name in names:
@@ -189,7 +189,7 @@ def _category(name: str) -> str:
 
 
 def _limit(frames: str, own: Sequence[int]) -> tuple[str, ...]:
-    """Raises BadFrameSet, and BadTerms where none of them is the job's."""
+    """Raises BadFrameSet, and BadTerms if the job has none of these frames."""
     if not frames:
         return ()
     chosen = parse_frames(frames)
@@ -198,7 +198,7 @@ def _limit(frames: str, own: Sequence[int]) -> tuple[str, ...]:
         raise BadTerms(reason=f"it has none of the frames {text} (its frames are {format_frames(own)})")
     if own[0] >= 0:  # release 0.1.0 cannot read negative frames
         text = format_frames(frame for frame in chosen if frame >= 0)
-    if len(text) > MOST_LIMIT or not are_few(parse_ranges(text)):
+    if len(text) > MAX_LIMIT or not are_few(parse_ranges(text)):
         raise BadTerms(reason="the frame set has too many separate frames; choose fewer, or a range")
     return (text,)
 
