@@ -51,9 +51,12 @@ class DeskNode:
         self.event_log = EventLog()
         self.progress = ProgressSmoother()
         self.network_monitor = SimpleNamespace(alone="")
-        self.absences = SimpleNamespace(everyone=lambda: (me,), unreachable=lambda _revision: ())
+        self.absences = SimpleNamespace(
+            everyone=lambda: (me,), unreachable=lambda _revision: (), certificate_end=lambda _member: None
+        )
         self.local_member = SimpleNamespace(damage="")
-        self.transport = SimpleNamespace(relay_to=lambda _node: None)
+        self.transport = SimpleNamespace(relay_to=lambda _node: None, unconnectable=frozenset)
+        self.jobs = bench.machine.views
         self.rights = SimpleNamespace(may_control=lambda _submitter: True)
         self.disk = SimpleNamespace(
             store=SimpleNamespace(usage=lambda: CacheUsage(0, 0, 1)),

@@ -24,7 +24,7 @@ _SIGNS = (
         _NO_DISPLAY,
         "the program needs a display, so choose its headless mode in `run` or `env`",
     ),
-    (rf"/dev/tcp/.*{_DENIED}", "add the server's TCP port to `ports`"),  # this is how bash connects
+    (rf"\bdev/tcp/.*{_DENIED}", "add the server's TCP port to `ports`"),  # this is how bash connects
     (r"read-only file system|EROFS", "add the folder to `write`"),
     (
         r"name resolution|name or service not known|not resolve|getaddrinfo|unknown host",
