@@ -59,6 +59,13 @@ def test_a_node_without_the_route_for_logs_still_lists_who_is_at_a_frame(mesh, b
     assert (outcome.code, outcome.out) == (0, "frame 2 is running on render1, 50 %\n")
 
 
+def test_a_large_farm_lists_only_the_earliest_running_frames(mesh, begun):
+    begun.looks = [AttemptList((), tuple(replace(HALF, frame=frame) for frame in range(500, 0, -1)))]
+    _, *running, rest = mesh("logs", "triangle").out.splitlines()
+    assert [line.split()[1] for line in running] == [str(frame) for frame in range(1, 11)]
+    assert rest == "... and 490 more running attempts"
+
+
 def test_attempts_that_failed_alike_each_show_their_whole_log(mesh, begun, monkeypatch):
     failed = replace(FIRST, stop=40, failure="it crashed")
     begun.looks = [AttemptList((replace(failed, log_id="aa"), replace(failed, log_id="bb")), ())]

@@ -30,6 +30,7 @@ _TAIL_LINES, _TAIL_BYTES = 200, 15_000
 """A stored end of about this size has probably lost its start."""
 _MAX_REPEATED = 100
 """A longer reason has advice, and is printed once."""
+_MAX_RUNNING = 10
 _SILENT = "(the renderer printed nothing)"
 
 
@@ -121,9 +122,14 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
 
 def _point_to_running(status: JobStatus, running: tuple[RunningEntry, ...]) -> None:
     """A frame that hangs has not failed, but its output usually has the cause."""
-    for one in running:
-        command = command_line(("logs", status.short, str(one.frame), "--follow"))
-        click.echo(f"{running_line(one)}. See its output with: {command}")
+    in_order = sorted(
+        running, key=lambda attempt: attempt.frame
+    )  # a frame that hangs falls behind the others
+    for attempt in in_order[:_MAX_RUNNING]:
+        command = command_line(("logs", status.short, str(attempt.frame), "--follow"))
+        click.echo(f"{running_line(attempt)}. See its output with: {command}")
+    if omitted := len(in_order[_MAX_RUNNING:]):
+        click.echo(f"... and {plural(omitted, 'more running attempt')}")
 
 
 def _alike(tried: tuple[AttemptEntry, ...]) -> list[list[AttemptEntry]]:
