@@ -31,17 +31,14 @@ def job_machines(
         equipment = _equipment(view, group)
         for node in group.nodes:
             if group.obstacle is Obstacle.FULL and (cause := reasons.unwritable(node)):
-                alike.setdefault((group.obstacle, f"a disk that cannot be written ({cause})"), []).append(
-                    node
-                )
-                continue
-            if group.obstacle is Obstacle.HELD:
-                alike.setdefault((group.obstacle, reasons.hold(node, "its")), []).append(node)
-                continue
-            is_unknown = equipment == _NO_BLENDER and _is_exploring(advisor, node)
-            alike.setdefault(
-                (group.obstacle, "not finished looking for Blender" if is_unknown else equipment), []
-            ).append(node)
+                detail = f"a disk that cannot be written ({cause})"
+            elif group.obstacle is Obstacle.HELD:
+                detail = reasons.hold(node, "its")
+            elif equipment == _NO_BLENDER and _is_exploring(advisor, node):
+                detail = "not finished looking for Blender"
+            else:
+                detail = equipment
+            alike.setdefault((group.obstacle, detail), []).append(node)
     unable = []
     for (obstacle, detail), nodes in alike.items():
         who, first = reasons.subject(nodes), sorted(nodes[:MAX_LISTED], key=reasons.node_name)
