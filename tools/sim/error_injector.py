@@ -74,11 +74,11 @@ class ErrorInjector:
 
 def _methods(packages: tuple[str, ...]) -> Iterator[tuple[type, str, Callable[..., Any]]]:
     """Yield (class, name, function) for all but the special methods in the imported modules of `packages`."""
-    for module in list(sys.modules.values()):
-        if not module.__name__.startswith(packages):
+    for module_name, module in list(sys.modules.items()):
+        if not module_name.startswith(packages):
             continue
         for cls in vars(module).values():
-            if not inspect.isclass(cls) or cls.__module__ != module.__name__:
+            if not inspect.isclass(cls) or cls.__module__ != module_name:
                 continue
             for name, function in list(vars(cls).items()):
                 if inspect.isfunction(function) and not name.startswith("__"):
