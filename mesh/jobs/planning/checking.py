@@ -142,7 +142,10 @@ class ShotCheck:
 
     def _rows_of_changed_film(self, file: str, shots: Sequence[ShotHistory]) -> list[_Row]:
         """A watched file is somebody else's, so only its watcher may follow it."""
-        is_watched = any(take.request and take.request.origin for shot in shots for take in shot.standing)
+        requests = (take.request for shot in shots for take in shot.standing if take.request)
+        is_watched = any(
+            request.origin and request.film and request.film.file == file for request in requests
+        )
         finding = ShotFinding(obstacle=f"{os.path.basename(file)} has changed since the last update")
         try:
             self._drives.wait_for([file])

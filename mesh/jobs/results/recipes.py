@@ -39,6 +39,7 @@ from mesh.jobs.results.summaries import Summaries
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import format_frames, parse_frames
 from mesh.model.litter import has_litter
+from mesh.model.shots import FilmPlace
 from mesh.system import files
 from mesh.system import paths as system_paths
 from mesh.system.real_paths import as_listed, real_path
@@ -343,6 +344,21 @@ class Records:
                 if recipe := self.recipe(job, reread=True):
                     self._read[job] = changed = _serving(recipe, request, version)
                     self._file(job).write(changed)
+
+    def set_film(self, job: str, film: FilmPlace) -> None:
+        """Record that a later save of the job's own job file still has its entry, with the same request."""
+        with _CHANGING, suppress(OSError):
+            recipe = self.recipe(job, reread=True)
+            request = recipe.request if recipe else None
+            if (
+                recipe
+                and request
+                and request.film
+                and request.film.file == film.file
+                and request.film != film
+            ):
+                self._read[job] = changed = replace(recipe, request=replace(request, film=film))
+                self._file(job).write(changed)
 
     def set_controls(self, job: str, controls: dict[str, Json]) -> None:
         """If this fails, the next update applies the same values again."""

@@ -176,6 +176,11 @@ class FileHistory:
             changed = {name: stated[name] for name in names}
         apply_controls(self._client, job.job, changed, terms)
 
+    def record_save(self, identity: JobIdentity, spec: JobSpec) -> None:
+        """Let `mesh shots` know that the job still serves the file as it is now. An update records that itself."""
+        if identity.submitted and spec.film and not spec.update:
+            self._records.set_film(identity.submitted.job, spec.film)
+
     def jobs_of(self, identities: Sequence[JobIdentity]) -> list[WatchedJob]:
         """Return these render jobs and their movies and packages as they are now."""
         now = {job.job: job for job in self._client.status().jobs}

@@ -285,6 +285,7 @@ class WatchedRoute(SubmitRoute):
             self._notes += (f"{note.job}: " + note.text for note in (*new.planned.notes, *new.notes))
         for job in plan:
             identity = self._identities[job.spec.ticket]
+            self._history.record_save(identity, job.spec)
             if (
                 job.update and job.frames and job not in submitted.held
             ):  # a new job takes the listed one's place
