@@ -162,6 +162,8 @@ class ShotLoader:
         folder, stem = _split(status.destination if status else "")
         if claim := self._claim_of(job, folder, stem):
             return Take(job, folder, claim.stem, claim.endings, recipe, status)
+        if recipe and recipe.request and self._is_redirected(job, recipe, folder):
+            return Take(job, folder, stem, recipe.request.endings, recipe, status)
         if recipe and recipe.request and recipe.request.has_place:
             return Take(job, recipe.folder, recipe.request.stem, recipe.request.endings, recipe, status)
         if recipe and (claim := self._claim_of(job, recipe.folder, stem)):
@@ -169,6 +171,12 @@ class ShotLoader:
         if recipe and (written := self._written_pattern(job, recipe)):
             return Take(job, recipe.folder, *written, recipe, status)
         return Take(job, recipe.folder if recipe else folder, stem, (), recipe, status) if stem else None
+
+    def _is_redirected(self, job: str, recipe: JobRecipe, folder: str) -> bool:
+        """For a job without a claim in `folder`, as when other jobs own all its names. One that has a claim in the
+        recipe's folder may only spell that differently."""
+        given = recipe.request.given_folder if recipe.request else ""
+        return folder not in ("", recipe.folder, given) and not self._claim_of(job, recipe.folder, "")
 
     def _claim_of(self, job: str, folder: str, stem: str) -> NameClaim | None:
         claims = (claim for _, claim in self._claims_in(folder) if claim.job == job)
