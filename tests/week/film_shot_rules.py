@@ -16,6 +16,7 @@ from tests.week.shot_listing import (
     keeps_its_number,
     listed_shots,
     nothing_has_changed,
+    numbers_differ,
     numbers_stay,
     records,
 )
@@ -41,6 +42,8 @@ def check_film_shots(film: Film) -> dict[str, dict]:
     own = [row for row in recorded if row["destination"].startswith(f"{film.folder}/out/")]
     violations += _recorded_shots_are_true(film, own, files)
     violations += numbers_stay(film, (*stated, *own))
+    for row in (*stated, *own):
+        violations += numbers_differ(row)
     violations += _lights_are_true(film, recorded)
     if violations:
         raise Violation("\n".join((*violations, *map(json.dumps, (*stated, *own)))))

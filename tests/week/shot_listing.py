@@ -109,14 +109,18 @@ def agrees_with_dry_run(row: dict, plan: dict | None) -> Iterator[str]:
 
 
 def numbers_stay(studio: Studio, rows: Iterable[dict]) -> Iterator[str]:
-    """A job keeps the number of its version, and no two versions of a shot share one."""
+    """A job keeps the number of its version."""
     for row in rows:
-        numbered = [version for version in row["versions"] if version["number"] is not None]
-        if len({version["number"] for version in numbered}) != len(numbered):
-            yield f"two versions of {row['name']} have the same number: {numbered}"
         for version in row["versions"]:
             for job in version["jobs"]:
                 yield from keeps_its_number(studio, row, f"job {job}", version["number"])
+
+
+def numbers_differ(row: dict) -> Iterator[str]:
+    """This holds only if each job was submitted for this shot. One that is given another destination brings its number along."""
+    numbered = [version for version in row["versions"] if version["number"] is not None]
+    if len({version["number"] for version in numbered}) != len(numbered):
+        yield f"two versions of {row['name']} have the same number: {numbered}"
 
 
 def keeps_its_number(studio: Studio, row: dict, subject: str, number: int | None) -> Iterator[str]:

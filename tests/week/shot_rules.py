@@ -12,12 +12,14 @@ from tests.week.model import DESK, DETACH, PLATE, Job, Model, Request, Stamp, pa
 from tests.week.routes import keys_of
 from tests.week.shot_listing import (
     STALE,
+    UNCHECKED,
     UP_TO_DATE,
     agrees_with_dry_run,
     dry_run,
     frames_of,
     listed_shots,
     nothing_has_changed,
+    numbers_differ,
     numbers_stay,
     records,
 )
@@ -37,7 +39,9 @@ def check_shots(studio: Studio) -> None:
         pattern = row["destination"].removeprefix(f"{studio.folder}/") + ".png"
         listed.add(address := (row["name"], _without_version(pattern)))
         if jobs := shots.get(address):
-            violations += _state_is_true(studio.model, row, pattern, jobs)
+            violations += numbers_differ(row) if _is_plain(jobs) else ()
+            violations += _state_is_true(studio, row, pattern, jobs)
+            violations += _jobs_write_here(studio, row, address, jobs)
             violations += _activity_is_true(studio.model, row, jobs)
             violations += _frames_were_asked_for(studio, row, address, jobs)
             violations += _agrees_with_update(studio, row, jobs)
@@ -83,22 +87,42 @@ def _is_clean(model: Model, job: Job, frame: int, content: Stamp | None) -> bool
     return content is not None and content == Stamp(version, frame, content.take, plate.version, plate.take)
 
 
-def _state_is_true(model: Model, row: dict, pattern: str, jobs: Sequence[Job]) -> Iterator[str]:
+def _state_is_true(studio: Studio, row: dict, pattern: str, jobs: Sequence[Job]) -> Iterator[str]:
     """The other rules have shown that the model's files are those on the disk."""
+    model = studio.model
     files = {frame: model.files.get(path_of(pattern, frame)) for frame in frames_of(row["frames"])}
     is_clean = all(_is_clean(model, jobs[-1], frame, content) for frame, content in files.items())
     if row["state"] == UP_TO_DATE and not (is_clean and files):
         yield f"{pattern} is up to date, but holds {files}"
-    # A movie, an extra file or a change of the job that it comes after can also make a shot stale.
-    has_only_frames = not any(
-        job.request.movie or job.request.scene != "bg" or job.may_be_stale for job in jobs
+    # A movie, an extra file or a change of the job that it comes after can also make a shot stale. So can a frame
+    # timeout, because it selects another template. A changed job file is followed.
+    requests = (*(job.request for job in jobs), *studio.job_files.get(row["film"], ()))
+    has_only_frames = not any(request.movie or request.scene != "bg" for request in requests)
+    has_other_cause = len({bool(request.frame_timeout) for request in requests}) > 1 or any(
+        job.may_be_stale for job in jobs
     )
     is_own = all(
         any(model.owner(path_of(pattern, frame)) is job and frame in job.output.written for job in jobs)
         for frame in files
     )
-    if row["state"] == STALE and is_clean and has_only_frames and is_own and _is_plain(jobs):
+    if (
+        row["state"] == STALE
+        and is_clean
+        and has_only_frames
+        and not has_other_cause
+        and is_own
+        and _is_plain(jobs)
+    ):
         yield f"{pattern} is stale ({row['reason']}), but holds {files}"
+
+
+def _jobs_write_here(studio: Studio, row: dict, address: Address, jobs: Sequence[Job]) -> Iterator[str]:
+    """A job that is delivered to another shot's folder has left this shot."""
+    listed = {job for version in row["versions"] for job in version["jobs"]}
+    for job in jobs:
+        is_elsewhere = job.output.is_delivered and _without_version(job.output.pattern) != address[1]
+        if is_elsewhere and studio.ids.get(job) in listed:
+            yield f"{row['destination']} lists {job}, which writes {job.output.pattern}"
 
 
 def _activity_is_true(model: Model, row: dict, jobs: Sequence[Job]) -> Iterator[str]:
@@ -117,6 +141,7 @@ def _activity_is_true(model: Model, row: dict, jobs: Sequence[Job]) -> Iterator[
 
 def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Sequence[Job]) -> Iterator[str]:
     """A job file states all frames of a shot, and typed frames are added to them. A changed job file is followed."""
+    jobs = sorted(jobs, key=lambda job: job.last_claim)
     frames, last = frames_of(row["frames"]), jobs[-1]
     in_file = (one for one in studio.job_files.get(row["film"], ()) if _address(one) == address)
     if not _is_plain(jobs) or any(frames == set(request.frames) for request in in_file):
@@ -137,6 +162,17 @@ def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Se
         yield f"{row['name']} has the frames {row['frames']}, but the requests up to {last} have asked for {asked}"
 
 
+def _has_left_watched_file(studio: Studio, row: dict, jobs: Sequence[Job]) -> bool:
+    """Whether the shot is from a watched job file, and none of its jobs serves that file as it is now."""
+    watched = (
+        shot for shot in studio.model.job_files if row["film"] == str(studio.folder / shot / "job.toml")
+    )
+    file = studio.model.job_files.get(next(watched, ""))
+    if file is None:
+        return False
+    return file.is_refused or file.job not in jobs or file.job.newest.cancelled or file.job.newest.deleted
+
+
 def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Iterator[str]:
     """Each shot needs a command of its own, so only one whose row has changed is planned again."""
     summary = row["state"], row["reason"], row["frames"], row["version"]
@@ -149,6 +185,8 @@ def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Itera
     if (
         row["state"] == STALE and jobs[-1].request.scene == "comp"
     ):  # it may wait for a plate that is not planned here
+        return
+    if row["state"] == UNCHECKED and _has_left_watched_file(studio, row, jobs):
         return
     request = replace(
         jobs[-1].request,

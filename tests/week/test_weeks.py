@@ -130,6 +130,22 @@ WEEKS = {
         submit_with_masks(frames=(2, 3))
         resume(job=1)""",
     "trial_frame": "try_one_frame()",
+    "watched_file_saved_without_a_new_job": """
+        submit(route="watched folder", existing="overwrite")
+        save_job_file_again(existing="")""",
+    "job_file_after_a_watched_one": """
+        submit(route="watched folder")
+        submit(route="job file", existing="overwrite", edited=True)
+        try_one_frame()""",
+    "old_job_takes_its_files_back": """
+        submit(route="watched folder")
+        submit(frames=(2, 3), existing="overwrite", edited=True)
+        deliver(job=0, folder="out")""",
+    "successor_in_another_folder_owns_no_name": """
+        submit(mode="wait", paused=True)
+        deliver(job=0, folder="final")
+        submit(folder="final", existing="overwrite", edited=True)
+        resubmit(job=0)""",
 }
 
 
