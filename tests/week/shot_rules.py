@@ -87,6 +87,12 @@ def _is_clean(model: Model, job: Job, frame: int, content: Stamp | None) -> bool
     return content is not None and content == Stamp(version, frame, content.take, plate.version, plate.take)
 
 
+def _requests(studio: Studio, row: dict, jobs: Sequence[Job]) -> list[Request]:
+    """Those of the shot's jobs, and its entries in its job file as that is now, because a changed file is followed."""
+    entries = (entry for entry in studio.job_files.get(row["film"], ()) if name_of(entry) == row["name"])
+    return [*(job.request for job in jobs), *entries]
+
+
 def _state_is_true(studio: Studio, row: dict, pattern: str, jobs: Sequence[Job]) -> Iterator[str]:
     """The other rules have shown that the model's files are those on the disk."""
     model = studio.model
@@ -95,8 +101,8 @@ def _state_is_true(studio: Studio, row: dict, pattern: str, jobs: Sequence[Job])
     if row["state"] == UP_TO_DATE and not (is_clean and files):
         yield f"{pattern} is up to date, but holds {files}"
     # A movie, an extra file or a change of the job that it comes after can also make a shot stale. So can a frame
-    # timeout, because it selects another template. A changed job file is followed.
-    requests = (*(job.request for job in jobs), *studio.job_files.get(row["film"], ()))
+    # timeout, because it selects another template.
+    requests = _requests(studio, row, jobs)
     has_only_frames = not any(request.movie or request.scene != "bg" for request in requests)
     has_other_cause = len({bool(request.frame_timeout) for request in requests}) > 1 or any(
         job.may_be_stale for job in jobs
@@ -178,7 +184,8 @@ def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Itera
     summary = row["state"], row["reason"], row["frames"], row["version"]
     is_known, studio.compared_rows[row["shot"]] = studio.compared_rows.get(row["shot"]) == summary, summary
     options = {
-        (job.request.movie, job.request.frame_timeout, bool(job.request.version_folder)) for job in jobs
+        (request.movie, request.frame_timeout, bool(request.version_folder))
+        for request in _requests(studio, row, jobs)
     }
     if is_known or len(options) > 1 or not _is_plain(jobs):  # the model does not know whose options count
         return
