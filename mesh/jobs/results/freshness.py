@@ -118,7 +118,7 @@ def _other_files(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[s
             unmatched.pop(then, None)
         if not now.name or (then is None and is_generated(now.name)):  # only an archive has those as inputs
             continue
-        if then is None or not records.is_same(then, now):
+        if then is None or not _has_same_content(records, then, now, new):
             if now.exists and then and then.exists:
                 yield f"{now.name} changed"
             elif now.exists or (then and then.exists):
@@ -127,10 +127,17 @@ def _other_files(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[s
     yield from (f"{then.name} is no longer used" for then in unused)
 
 
+def _has_same_content(records: Records, then: Input, now: Input, new: JobRecipe) -> bool:
+    """An archive has the files as the farm has stored them."""
+    return records.is_same(then, now) or (
+        bool(new.scan.get("archive")) and records.is_decompressed(then, now)
+    )
+
+
 def _other_order(records: Records, old: JobRecipe, new: JobRecipe) -> Iterator[str]:
     """A shot's first input is its scene. Those of a movie or a package are in the order of their tracks."""
     for then, now in zip(old.inputs, new.inputs if old.shot else new.inputs[:1], strict=False):
-        if now.name and now.exists and not records.is_same(then, now):
+        if now.name and now.exists and not _has_same_content(records, then, now, new):
             yield f"{now.name} has moved to another track" if old.shot else f"the scene is now {now.name}"
 
 

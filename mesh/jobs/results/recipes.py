@@ -570,6 +570,15 @@ class Records:
         first, second = (file if file.digest else self.with_digests([file])[0] for file in (then, now))
         return bool(first.digest) and first.digest == second.digest
 
+    def is_decompressed(self, then: Input, now: Input) -> bool:
+        """Whether `now` is `then` without its compression, as the farm stores it. That is known only while `then` is on the disk."""
+        from mesh.blocks.stored_files import compressed_sha256  # commands do not load the store
+
+        if not (then.digest and now.exists):
+            return False
+        size, digest = os.path.getsize(now.path), self.digest(now.path, now)
+        return compressed_sha256(then.path, size, digest) == then.digest
+
     def is_unchanged(self, then: Input) -> bool:
         """Whether an input still has the content that the job has read."""
         path = real_path(then.link) if then.link else then.path
