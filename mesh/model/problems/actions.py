@@ -77,6 +77,11 @@ class JobRef:
         options = ("edit", "--after", ",".join(map(short, jobs)))
         return self._button("Use New Version", options, "change", {"after": [job.hex() for job in jobs]})
 
+    def restrict_to(self, nodes: Sequence[NodeId]) -> Action:
+        """Replace all machines that it may run on."""
+        options = ("edit", "--on", ",".join(map(short, nodes)))
+        return self._button("Use New Machine", options, "change", {"on": [node.hex() for node in nodes]})
+
     def prioritize(self, priority: int) -> Action:
         options = ("edit", "--priority", str(priority))
         return self._button("Raise Priority", options, "change", {"priority": priority})

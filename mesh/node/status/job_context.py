@@ -59,6 +59,8 @@ class JobContext:
     """Returns the later versions of a job's shot. The newest comes last."""
     was_full: Callable[[NodeId], bool] = lambda _node: False
     """Returns whether a machine's disk was full according to gossip's last news of it."""
+    successors: Callable[[], Mapping[NodeId, NodeId]] = dict
+    """Returns the new identity of each machine that was probably reinstalled, by its old one."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import replace
 
 import trio
@@ -148,10 +148,37 @@ def _successor(node: Node, member: Member, newest: Mapping[str, NodeId]) -> Node
     """Return a member of the same name that joined after this one was last seen. Namesakes that ran together do not count."""
     standing = node.roster.standing
     own = standing.admitted.get(member.node)
-    if own is None or member.out_of_reach or member.pooled or member.meta.temporary:
+    if own is None or member.is_online or member.pooled or member.meta.temporary:
         return None
     seen_ms = time.time_ns() // 1_000_000 - round((member.seen or 0) * 1000) - _DEATH_NEWS_MS
     latest_ms = max(own.at_ms, member.boot, 0 if member.seen is None else seen_ms)  # a boot is a time of day
     other = newest.get(member.name)
     admission = None if other is None else standing.admitted.get(other)
-    return other if admission is not None and admission.at_ms > latest_ms else None
+    if other is None or admission is None or admission.at_ms <= latest_ms:
+        return None
+    # The only machine of a site is never declared dead. It may be running there, unless the other one has taken its address.
+    return other if not member.out_of_reach or _has_host(node, other, member.address[0]) else None
+
+
+def _has_host(node: Node, machine: NodeId, host: str) -> bool:
+    member = node.core.membership.view(machine)
+    return member is not None and member.address[0] == host
+
+
+def successors(node: Node) -> dict[NodeId, NodeId]:
+    """Return the new identity of each machine that was probably reinstalled, by its old one."""
+    standing = node.roster.standing
+    newest = newest_by_name(standing)
+    earlier = (
+        node.absences.view(machine)
+        for machine, admission in standing.admitted.items()
+        if machine not in standing.removed and newest[admission.name] != machine
+    )
+    found = {member.node: _successor(node, member, newest) for member in earlier if member}
+    return {old: new for old, new in found.items() if new}
+
+
+def without_reinstalled(node: Node, members: Iterable[Member]) -> list[Member]:
+    """An old identity must not make its site look unreachable."""
+    replaced = successors(node)
+    return [member for member in members if member.node not in replaced]

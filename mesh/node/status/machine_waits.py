@@ -82,7 +82,12 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
     if view.on and all(map(context.removed, view.on)):
         return kinds.machines_removed(job)
     reasons, remedies = why_stranded(context, view), best_remedies(context, view)
-    offline = context.offline(view)
+    replaced = context.successors()
+    if old := next((node for node in view.on if node in replaced), None):
+        named = [replaced.get(node, node) for node in view.on if not context.removed(node)]
+        allow = job.restrict_to(list(dict.fromkeys(named)))
+        return kinds.machine_reinstalled(job, allow, machine=context.node_name(old))
+    offline = {node: memory for node, memory in context.offline(view).items() if node not in replaced}
     too_small = [node for node, memory in offline.items() if 0 < memory < view.memory]
     if suitable := [node for node in offline if node not in too_small]:
         return _offline_machines(context, view, suitable, reasons)

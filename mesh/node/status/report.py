@@ -34,7 +34,14 @@ from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
 from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
-from mesh.node.status.machine_problems import bans, expired_role, is_unconnectable, unwritable_cause
+from mesh.node.status.machine_problems import (
+    bans,
+    expired_role,
+    is_unconnectable,
+    successors,
+    unwritable_cause,
+    without_reinstalled,
+)
 from mesh.node.status.node_report import PREPARING, node_statuses
 from mesh.node.status.offline import offline_candidates, offline_renderers
 from mesh.node.status.relations import with_relations
@@ -107,7 +114,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         node.rights.may_control,
         node.directory.sites,
         node.directory.off_hours,
-        node.directory.out_of_reach,
+        partial(_sites_out_of_reach, node),
         partial(_stays_here, node),
         removed=node.directory.is_removed,
         online=lambda one: one in node.core.membership.alive(),
@@ -123,7 +130,16 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         cut_off=partial(_cut_off, node),
         newer_versions=node.jobs.graph.newer_versions,
         was_full=partial(_was_full, node),
+        successors=cache(partial(successors, node)),
     )
+
+
+def _sites_out_of_reach(node: Node) -> list[str]:
+    if not (sites := node.directory.out_of_reach()):
+        return []
+    members = without_reinstalled(node, node.core.membership.members())
+    lost = {member.meta.site for member in members if member.out_of_reach}
+    return [site for site in sites if site in lost]
 
 
 def _cut_off(node: Node, view: JobView) -> list[NodeId]:

@@ -18,6 +18,7 @@ from mesh.model.words import listed, plural
 from mesh.net.transport.racing import first_of
 from mesh.net.transport.websocket import Broken
 from mesh.node.runtime import Node
+from mesh.node.status.machine_problems import without_reinstalled
 from mesh.sites.addresses import is_private
 from mesh.sites.diagnosis import Diagnosis, diagnose
 from mesh.sites.events import NOWHERE, ReachabilityResult
@@ -50,9 +51,8 @@ async def check_other_sites(node: Node) -> list[CheckStep]:
 
 
 async def _steps(node: Node, *, within_site: bool = True) -> list[CheckStep]:
-    members = [
-        one for one in node.core.membership.members() if one.state in (NodeState.ALIVE, NodeState.SUSPECT)
-    ]
+    known = without_reinstalled(node, node.core.membership.members())
+    members = [one for one in known if one.state in (NodeState.ALIVE, NodeState.SUSPECT)]
     mine = next(one for one in members if one.node == node.me).meta.site
     near = [one for one in members if one.meta.site == mine and one.node != node.me]
     others = sorted({one.meta.site for one in members} - {mine})

@@ -10,7 +10,7 @@ from mesh.gossip import events as gossip
 from mesh.model.ids import NodeId
 from mesh.model.problems.problem import Problem
 from mesh.node.runtime import Node
-from mesh.node.status.machine_problems import machine_problems, newest_by_name
+from mesh.node.status.machine_problems import machine_problems, newest_by_name, without_reinstalled
 from mesh.node.status.network_problems import site_problems
 from mesh.roster.roster import RosterChanged
 
@@ -37,7 +37,9 @@ class TroubledMachines:
                 self._watched.add(member.node)
                 found += problems
         self._has_lost_site |= any(member.out_of_reach for member in members)
-        sites = list(site_problems(node.members.members())) if self._has_lost_site else []
+        sites: list[Problem] = []
+        if self._has_lost_site:
+            sites += site_problems(without_reinstalled(node, node.members.members()))
         self._has_lost_site = bool(sites)
         return [*sites, *found]
 

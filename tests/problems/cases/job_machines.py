@@ -38,6 +38,7 @@ from tests.problems.machine_steps import (
     block_connections,
     closed_link_to_rack,
     expire_while_off,
+    kill,
     refuse_writes,
     restart,
     restart_with,
@@ -85,6 +86,19 @@ def restricted_to_a_machine_that_is_removed(lab: Lab) -> Situation:
     lab.stop(DESK)
     lab.mesh("remove", DESK, on=RACK)
     lab.is_spent = True
+    return Situation(job, seen_on=RACK)
+
+
+@case(kinds.machine_reinstalled)
+def restricted_to_a_machine_that_is_reinstalled(lab: Lab) -> Situation:
+    job = lab.submit("--paused", on=RACK)
+    lab.mesh("edit", job, "--on", DESK, on=RACK)
+    kill(lab, DESK)
+    settings = (lab.farm.nodes[RACK].home / "mesh.toml").read_text()
+    (lab.farm.root / "reinstalled").mkdir()
+    (lab.farm.root / "reinstalled" / "mesh.toml").write_text(settings)
+    lab.start_namesake(DESK, "reinstalled", code=lab.client(RACK).invite(1, 1.0))
+    lab.mesh("resume", job, on=RACK)
     return Situation(job, seen_on=RACK)
 
 

@@ -70,6 +70,18 @@ def a_machine_joins_again_with_a_new_identity(lab: Lab) -> Situation:
     return Situation(desk, seen_on=RACK)
 
 
+@case(kinds.reinstalled)
+def the_only_machine_of_a_site_is_reinstalled_without_its_site(lab: Lab) -> Situation:
+    restart_with(lab, RACK, "[site]\npath = 'berlin'")
+    restart_with(lab, DESK, "[site]\npath = 'paris'")
+    time.sleep(SETTLE_SECONDS)
+    situation = a_machine_joins_again_with_a_new_identity.provoke(lab)
+    wait_for_problem(lab, situation.subject, kinds.reinstalled.name, RACK)
+    assert [problem.kind for problem in lab.client(RACK).problems()] == [kinds.reinstalled.name]
+    assert "paris" not in lab.run(RACK, "doctor").stdout
+    return situation
+
+
 @case(kinds.cloned)
 def a_data_folder_is_copied(lab: Lab) -> Situation:
     desk = id_of(lab, DESK)

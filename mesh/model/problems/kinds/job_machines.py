@@ -67,6 +67,17 @@ def machines_removed(job: JobRef) -> Words:
     return Words("Its machines were removed", sentence, (job.lift("on").offer("Allow other machines"),))
 
 
+@kind("job-machine-reinstalled", Outlook.NEEDS_PERSON, Topic.WAITING)
+def machine_reinstalled(job: JobRef, allow: Action, *, machine: str) -> Words:
+    """The job is restricted to a machine that has since joined again with a new identity."""
+    sentence = f"it is restricted to the old entry of {machine}, which was probably reinstalled"
+    fixes = (
+        allow.offer(f"Let the new {machine} render it"),
+        job.lift("on").offer_instead("allow any machine"),
+    )
+    return Words(f"Reinstalled: {machine}", sentence, fixes)
+
+
 @kind("job-machines-do-not-render", Outlook.NEEDS_PERSON, Topic.WAITING)
 def machines_do_not_render(job: JobRef, *, machines: tuple[str, ...]) -> Words:
     """The job is restricted to machines that only submit and collect."""
