@@ -61,6 +61,8 @@ class JobContext:
     """Returns whether a machine's disk was full according to gossip's last news of it."""
     successors: Callable[[], Mapping[NodeId, NodeId]] = dict
     """Returns the new identity of each machine that was probably reinstalled, by its old one."""
+    stays_drained: Callable[[NodeId], bool] = lambda _node: False
+    """Returns whether a machine that is off will be drained when it is back."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

@@ -17,6 +17,7 @@ from mesh.sched.view_types import JobView
 _FOR_WANT_OF_MACHINES = (
     kinds.no_machine.name,
     kinds.machines_off.name,
+    kinds.machine_off_and_drained.name,
     kinds.build_gone.name,
     kinds.template_missing.name,
     kinds.renderer_missing.name,

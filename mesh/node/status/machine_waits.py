@@ -124,14 +124,20 @@ def _any_unequipped(context: JobContext, view: JobView) -> str:
 
 def _offline_machines(context: JobContext, view: JobView, nodes: list[NodeId], reasons: str) -> Problem:
     job, remedies = context.ref(view), best_remedies(context, view)
-    names = sorted(context.node_name(node) for node in nodes if not context.expired_role(node))
-    if not names:
+    admitted = [node for node in nodes if not context.expired_role(node)]
+    if not admitted:
         first = min(nodes, key=context.node_name)
         return kinds.machine_expired(
             job, remedies, machine=context.node_name(first), role=context.expired_role(first)
         )
+    willing = [node for node in admitted if not context.stays_drained(node)]
+    if not willing:
+        first = min(admitted, key=context.node_name)
+        resume = resume_machines([first], may_manage=context.manages(first))
+        return kinds.machine_off_and_drained(job, remedies, resume, machine=context.node_name(first))
+    names = sorted(map(context.node_name, willing))
     machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
-    full = [node for node in nodes if context.was_full(node) and not context.expired_role(node)]
+    full = [node for node in willing if context.was_full(node)]
     return kinds.machines_off(
         job, remedies, reasons=reasons, machines=machines, full=context.subject(full) if full else ""
     )

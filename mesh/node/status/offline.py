@@ -17,9 +17,10 @@ from mesh.model.sites import is_in
 from mesh.model.status import NodeState, OfflineRenderer
 from mesh.node.runtime import Node
 from mesh.node.status.pools import pool_creators
+from mesh.orders.book import WORK, Receipt, register_of
 from mesh.sched.view_types import JobView
 from mesh.wire.gossip import Meta
-from mesh.wire.orders import MachineProfile
+from mesh.wire.orders import MachineProfile, OrderKind
 
 
 def offline_renderers(node: Node) -> tuple[OfflineRenderer, ...]:
@@ -52,6 +53,16 @@ def offline_candidates(node: Node, view: JobView) -> dict[NodeId, int]:
         and is_in(view.policy.site, machine.site)
         and build_for(manifest, machine.engines)
     }
+
+
+def stays_drained(node: Node, machine: NodeId) -> bool:
+    """An order that a machine has not received yet overrides what it last reported."""
+    book = node.core.orders.book
+    newest = next((order for order in book.valid_orders(machine) if register_of(order) == WORK), None)
+    if newest is not None and book.receipt(newest) is Receipt.PENDING:
+        return newest.kind is OrderKind.DRAIN
+    profile = book.profile(machine)
+    return profile is not None and profile.drained
 
 
 def _offline(node: Node) -> Iterator[tuple[NodeId, Meta | MachineProfile]]:

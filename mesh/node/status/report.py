@@ -43,7 +43,7 @@ from mesh.node.status.machine_problems import (
     without_reinstalled,
 )
 from mesh.node.status.node_report import PREPARING, node_statuses
-from mesh.node.status.offline import offline_candidates, offline_renderers
+from mesh.node.status.offline import offline_candidates, offline_renderers, stays_drained
 from mesh.node.status.relations import with_relations
 from mesh.node.status.stalls import stalled_frames
 from mesh.node.status.stills import still_status
@@ -129,6 +129,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         unwritable=partial(unwritable_cause, node),
         cut_off=partial(_cut_off, node),
         newer_versions=node.jobs.graph.newer_versions,
+        stays_drained=partial(stays_drained, node),
         was_full=partial(_was_full, node),
         successors=cache(partial(successors, node)),
     )

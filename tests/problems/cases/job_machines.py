@@ -26,6 +26,7 @@ from mesh.node.presence.metadata import NodeMetadata
 from mesh.services.machines.installer import InstallService
 from tests.problems.job_steps import (
     for_good,
+    let_desk_render,
     reconfigure,
     shrink_disks,
     status_of,
@@ -128,6 +129,16 @@ def its_only_machine_went_off_with_a_full_disk(lab: Lab) -> Situation:
         lab.start(RACK)
 
     return Situation(job, otherwise=free_and_start)
+
+
+@case(kinds.machine_off_and_drained)
+def its_only_machine_is_drained_and_switched_off(lab: Lab) -> Situation:
+    let_desk_render(lab)
+    job = lab.submit("--paused", "--on", DESK, on=RACK)
+    lab.mesh("machine", "drain", DESK, on=RACK)
+    lab.stop(DESK)
+    lab.mesh("resume", job, on=RACK)
+    return Situation(job, seen_on=RACK)
 
 
 @case(kinds.machine_expired)

@@ -53,6 +53,14 @@ def machines_off(
     return Words(f"Offline: {machines}", sentence, (start, *remedies))
 
 
+@kind("job-machine-off-and-drained", Outlook.NEEDS_PERSON, Topic.WAITING)
+def machine_off_and_drained(job: JobRef, remedies: tuple[Fix, ...], resume: Action, *, machine: str) -> Words:
+    """Only machines that are off can render the job, and they are drained too. One of them is named."""
+    sentence = f"no online machine can render it; {machine} could, but it is offline and drained"
+    fixes = (resume.offer("Resume rendering there"), advice(f"Then start {machine}"), *remedies)
+    return Words(f"Offline and drained: {machine}", sentence, fixes)
+
+
 @kind("job-machine-expired", Outlook.NEEDS_PERSON, Topic.WAITING)
 def machine_expired(job: JobRef, remedies: tuple[Fix, ...], *, machine: str, role: str) -> Words:
     """Only machines that are off can render the job, and their certificates have expired meanwhile."""
