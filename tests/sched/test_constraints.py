@@ -222,9 +222,11 @@ def test_a_job_for_a_mistyped_site_names_those_that_there_are() -> None:
     view = bench.machine.views.job(job)
     assert view is not None
     reasons = JobContext(str, bench.machine.views.job, sites=lambda: ["berlin", "paris"])
-    cancel = f"; cancel this job with: mesh cancel {short(job)}; or start a machine that can render it"
-    assert wait_message(reasons, view).endswith(f"for an existing site (berlin, paris){cancel}")
-    assert sentence(bench, job).endswith(f"submit it again without --site{cancel}")
+    steps = (
+        f"`mesh join --site berlni`; or cancel this job with: mesh cancel {short(job)}; then submit it again"
+    )
+    assert f"{steps} for an existing site (berlin, paris);" in wait_message(reasons, view)
+    assert f"{steps} without --site;" in sentence(bench, job)
 
 
 def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> None:

@@ -74,7 +74,7 @@ def test_a_node_alone_opens_a_scene_once_and_says_what_it_takes_and_what_there_i
     assert [event.reason for event in told(effects, UnitFailed)] == [REASON]
     assert sentence(bench, job) == (
         "it needs more memory than its machines have: 1 has 8 GB of memory, and its scene takes 20 GB; "
-        f"add a machine with more memory, or submit a scene that needs less; cancel this job with: mesh cancel {short(job)}"
+        f"add a machine with more memory; or cancel this job with: mesh cancel {short(job)}; then submit a scene that needs less"
     )
     # And nothing is tried again, and nothing given up
     bench.wait(LONG)

@@ -7,7 +7,7 @@ from collections.abc import Iterable
 from mesh.engines.contract import NoBuild
 from mesh.engines.options import unpack
 from mesh.engines.registry import engine
-from mesh.errors import MeshError
+from mesh.errors import MeshError, marked
 from mesh.model.builds import chosen_card, needs_of
 from mesh.model.controls import NO_CONTROLS
 from mesh.model.features import Feature, feature_names
@@ -122,7 +122,16 @@ def best_remedies(context: JobContext, view: JobView) -> tuple[Fix, ...]:
     if Obstacle.SITE in kept_out:
         others = ", ".join(site for site in context.sites() if site != view.policy.site)
         how = f"for an existing site ({others})" if others else "without --site"
-        return advice(f"Submit it again {how}"), job.cancel().offer("Cancel this job")
+        move = marked(
+            "If a machine belongs to that site, restart it with `mesh leave` and `mesh join --site {site}`",
+            site=view.policy.site,
+        )
+        # A new job is refused while this one is going to write the same files.
+        return (
+            advice(move),
+            job.cancel().offer_instead("cancel this job"),
+            advice(f"Then submit it again {how}"),
+        )
     if can_resubmit(view):
         return (job.resubmit().offer("Start again with the renderer that the machines have now"),)
     return ()

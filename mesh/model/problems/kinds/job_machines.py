@@ -33,7 +33,8 @@ def too_large(job: JobRef, *, reasons: str, memory_bytes: int, is_measured: bool
     smaller = (
         "submit a scene that needs less" if is_measured else marked("submit it again with a lower --memory")
     )
-    fixes = (advice("Add a machine with more memory, or " + smaller), job.cancel().offer("Cancel this job"))
+    cancel = job.cancel().offer_instead("cancel this job")
+    fixes = (advice("Add a machine with more memory"), cancel, advice("Then " + smaller))
     return Words(
         "Too large for every machine", f"it needs more memory than its machines have: {reasons}", fixes
     )
