@@ -75,9 +75,10 @@ DEAF = replace(ANSWER, hears_beacons=False)
         (
             linus(reached=(False, True), answer=None),
             "firewall",
-            "Open TCP port 7401 in its firewall.",
+            "Allow incoming TCP port 7401 and outgoing TCP connections in the firewall of linus.",
             linus(),
         ),
+        (linus(reached=(False, True)), "firewall", "Open TCP port 7401 in its firewall with", linus()),
         (linus(reached=(True, False)), "firewall", "with `open udp`", linus()),
         (linus(answer=None), "node", "`mesh doctor --local`", linus()),
         (
@@ -110,6 +111,11 @@ def test_a_farm_check_blames_the_machine_that_differs(broken, check, fix, fixed)
     assert (machine, found.check) == ("linus", check)
     assert fix in found.fix
     assert farm_findings(healthy("ada"), healthy("grace"), fixed) == []
+
+
+def test_a_machine_that_connects_to_no_other_suspects_its_own_firewall_too():
+    ((_, found),) = farm_findings(healthy("ada"), linus(reached=(False, True), answer=None))
+    assert "outgoing TCP connections in the firewalls of linus and ada." in found.fix
 
 
 def test_the_asking_machine_is_blamed_if_all_other_clocks_agree():

@@ -15,6 +15,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.doctor import CheckResult, Severity, failed, passed, warned
 from mesh.model.features import UNANNOUNCED_RELEASE, Feature
 from mesh.model.problems.kinds.machines import banned
+from mesh.model.problems.kinds.network import no_connection
 from mesh.model.problems.problem import Problem
 from mesh.model.status import NodeState, Stage
 from mesh.model.words import listed
@@ -113,7 +114,9 @@ class FarmComparison:
         where, port = write_endpoint(one.member.address), one.member.address[1]
         prober = "other nodes" if one.member.node == self._asker.node else self._asker.name
         for index, protocol in enumerate(("TCP", "UDP")):
-            if not one.reached[index]:
+            if not index and not one.reached[index] and one.answer is None:
+                yield self._no_connection(one.member)
+            elif not one.reached[index]:
                 command = f" with `{one.answer.open_commands[index]}`" if one.answer else ""
                 result = (warned if index else failed)(
                     "firewall",
@@ -124,6 +127,21 @@ class FarmComparison:
                 yield self._quoting(one, result)
         if all(one.reached):
             yield passed("firewall", f"TCP and UDP from {prober} reach it at {where}.")
+
+    def _no_connection(self, member: Member) -> CheckResult:
+        """The member could have dialled back, so both directions fail. Only a third machine can show whose fault that is."""
+        asker = self._asker
+        message = f"TCP from {asker.name} does not reach it at {write_endpoint(member.address)}, and it does not connect back."
+        if any(other.reached and other.reached[0] for other in self._examined[1:]):
+            fix = f"Allow incoming TCP port {member.address[1]} and outgoing TCP connections in the firewall of {member.name}."
+        else:
+            ports = listed([str(port) for port in sorted({member.address[1], asker.address[1]})])
+            fix = (
+                f"Either machine may block it. Allow incoming TCP port {ports} and outgoing TCP connections in the "
+                f"firewalls of {member.name} and {asker.name}."
+            )
+        elsewhere = f"If {member.name} is on another network, give it its own site with `mesh join --site`."
+        return replace(failed("firewall", message, f"{fix} {elsewhere}"), kind=no_connection.name)
 
     @cached_property
     def _discovery_ports(self) -> dict[str, Counter[int]]:

@@ -206,7 +206,11 @@ def site_unreachable(job: JobRef, *, sites: str) -> Words:
 def no_connection(job: JobRef, *, machines: str, here: str) -> Words:
     """This machine's connections keep failing to every machine that can render the job."""
     sentence = f"{here} cannot open a connection to {machines}, and no other machine can render it"
-    return Words(f"Cannot connect to {machines}", sentence, (look_at("doctor").offer("Find the cause"),))
+    fixes = (
+        advice("Check that their firewalls allow incoming and outgoing TCP connections"),
+        look_at("doctor").offer("Test the ports"),
+    )
+    return Words(f"Cannot connect to {machines}", sentence, fixes)
 
 
 @kind("job-outside-transfer-hours", Outlook.PASSES, Topic.WAITING, is_routine=True)
