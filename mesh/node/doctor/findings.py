@@ -17,6 +17,7 @@ _CHECKS = {
     certificates.expired.name: ("certificates", _PROBLEM),
     certificates.keys_damaged.name: ("certificates", _PROBLEM),
     machines.disk_full.name: ("disk", _WARNING),
+    machines.disk_full_delivering.name: ("disk", _WARNING),
     machines.disk_unwritable.name: ("disk", _WARNING),
     machines.disk_low.name: ("disk", _WARNING),
     machines.no_renderer.name: ("engines", _WARNING),
@@ -46,6 +47,7 @@ _KNOWN_TO_ASKER = (
     machines.banned.name,
     machines.quarantined.name,
     machines.disk_full.name,
+    machines.disk_full_delivering.name,
     machines.disk_unwritable.name,
     machines.clock_wrong.name,
 )
@@ -86,6 +88,9 @@ def merged(checked: Sequence[CheckResult], problems: Iterable[Problem]) -> list[
     probed = {result.kind for result in checked}
     if any((result.check, result.severity) == ("firewall", _PROBLEM) for result in checked):
         probed.add(network.no_connection.name)  # the probe has found its cause
+    if any((result.check, result.severity) == ("disk", _PROBLEM) for result in checked):
+        # A write has failed. Another machine's answer has no kinds, so they cannot be compared.
+        probed.update((machines.disk_full.name, machines.disk_unwritable.name, machines.disk_low.name))
     added = [result_of(problem) for problem in problems if problem.kind not in probed]
     checks = {result.check for result in added}
     repeated = {(result.check, result.severity) for result in added if result.check in _REPORTED_BY_BOTH}

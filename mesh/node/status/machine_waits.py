@@ -42,7 +42,8 @@ def full_disks(context: JobContext, view: JobView) -> Problem:
     if is_intermediate or view.delivery.frames >= view.frames_done:
         return kinds.disks_full(job, machines=machines, count=count)
     if view.delivery.state in UNDER_WAY:
-        return kinds.disks_full_delivering(job, machines=machines, count=count)
+        ids = tuple(node.hex() for node in nodes)
+        return kinds.disks_full_delivering(job, machines=machines, count=count, nodes=ids)
     submitter = context.node_name(view.submitter)
     there = replace(job, where="" if job.is_own else submitter)
     deliver = there.command("collect", "--deliver", "-o", "FOLDER", asks="FOLDER")

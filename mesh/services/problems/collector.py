@@ -7,6 +7,7 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 from mesh.model.problems.problem import Problem, worst_first
 from mesh.model.status import JobStatus, farm_and_job_problems
 from mesh.model.status_problems import without_obsolete_problems
+from mesh.services.problems.full_disks import reconcile_full_disks
 from mesh.services.problems.unsettled_jobs import UnsettledJobs
 
 Source = Callable[[], Iterable[Problem]]
@@ -28,7 +29,8 @@ class ProblemCollector:
 
     def of_farm(self) -> tuple[Problem, ...]:
         """Return the problems of everything but jobs."""
-        return worst_first(problem for source in self._sources for problem in source())
+        problems = [problem for source in self._sources for problem in source()]
+        return worst_first(reconcile_full_disks(problems, self._jobs.statuses))
 
     def requests(self) -> Iterator[JobStatus]:
         return map(self.completed, self._requests())

@@ -27,6 +27,7 @@ from mesh.sched.trust.bans import BanList
 from mesh.wire.effects import MessageReceived
 from mesh.wire.ledger import AuditFact
 from mesh.wire.trust import Conviction, Convictions, Finding
+from tests.problems.cases import job_machines
 from tests.problems.job_steps import wait_for_problem
 from tests.problems.lab import Lab
 from tests.problems.machine_steps import (
@@ -104,6 +105,15 @@ def a_disk_is_full(lab: Lab) -> Situation:
     during(lab, small_disks({home: 10**7}))
     (home / "filler.bin").write_bytes(bytes(10**7))
     return Situation(id_of(lab, RACK), otherwise=(home / "filler.bin").unlink)
+
+
+@case(kinds.disk_full_delivering)
+def a_disk_is_full_of_frames_that_are_being_delivered(lab: Lab) -> Situation:
+    of_job = job_machines.frames_that_cannot_be_written_fill_the_disks.provoke(lab)
+    wait_for_problem(lab, of_job.subject, job_machines.kinds.disks_full_delivering.name)
+    rack = id_of(lab, RACK)
+    assert not any(found.needs_person for found in lab.client().problems() if found.subject.id == rack)
+    return Situation(rack, otherwise=of_job.otherwise)
 
 
 @case(kinds.disk_unwritable)

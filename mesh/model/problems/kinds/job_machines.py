@@ -178,7 +178,7 @@ def disks_full_uncollected(
 
 
 @kind("job-disks-full-delivering", Outlook.PASSES, Topic.WAITING)
-def disks_full_delivering(job: JobRef, *, machines: str, count: int) -> Words:
+def disks_full_delivering(job: JobRef, *, machines: str, count: int, nodes: tuple[str, ...]) -> Words:
     """The machines' disks are full until the finished frames are delivered. A delivery that is held is a problem of its own."""
     sentence = f"{_no_space(machines, count)} until the finished ones are delivered"
     return Words("Disks full until frames are delivered", sentence)

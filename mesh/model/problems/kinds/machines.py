@@ -79,6 +79,13 @@ def disk_full(machine: ProblemSubject) -> Words:
     return Words("Disk full", "it has no disk space, and renders nothing", fixes)
 
 
+@kind("machine-disk-full-delivering", Outlook.PASSES)
+def disk_full_delivering(machine: ProblemSubject) -> Words:
+    """A machine's disk is full until a job's finished frames are delivered. A delivery that is held is a problem of its own."""
+    sentence = "it has no disk space for more frames until the finished ones are delivered"
+    return Words("Disk full until frames are delivered", sentence)
+
+
 def make_writable(machine: ProblemSubject) -> tuple[Fix, ...]:
     repair = advice(f"Make the node's folders on {machine.name} writable again")
     return repair, examine(machine).offer("See which folder it is")
