@@ -21,6 +21,8 @@ class BlockerCause(StrEnum):
     OTHER_DRIVE = "other-drive"
     SILENT_DRIVE = "silent-drive"
     """It is never stored, because the attempt is still running."""
+    LETTER_CASE = "letter-case"
+    """An awaited file exists under a name that differs only in letter case."""
     SCENE_TOO_LARGE = "scene-too-large"
     JOB_FILE = "job-file"
     """A watched job file must be saved again or put back."""

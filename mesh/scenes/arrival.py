@@ -6,6 +6,7 @@ scene states, or that it changes. So a scene counts as complete once nothing has
 
 from __future__ import annotations
 
+import os
 import stat
 from collections.abc import Callable, Iterable
 from pathlib import Path
@@ -28,6 +29,8 @@ class FileCheck:
 
     lacking: str
     marks: tuple[Stamp, ...] = ()
+    absent: tuple[Path, ...] = ()
+    """The first few files that do not exist."""
 
 
 class Arrival:
@@ -64,10 +67,13 @@ class Arrival:
         )
         marks: dict[str, Stamp] = {}
         lacking: list[str] = []
+        absent: list[Path] = []
         for name, local in names.local.items():
             mark = _stamp_or_reason(local)
             if isinstance(mark, str):
                 lacking.append((name if local is not self._entry else str(local)) + mark)
+                if not mark:
+                    absent.append(local)
             else:
                 marks[name] = mark
                 if mark.size < names.lengths.get(name, 1):
@@ -76,7 +82,7 @@ class Arrival:
             self._marks, self._since = marks, now
         self._is_held = bool(lacking or self._error)
         if lacking:
-            return FileCheck(_awaited_files(lacking))
+            return FileCheck(_awaited_files(lacking), absent=tuple(absent[:_MAX_NAMED]))
         if self._error:
             return FileCheck(f"{self._entry.name} is complete; at the moment, {self._error}")
         if now - self._since < self._settle:
@@ -97,6 +103,21 @@ class Arrival:
                 self._error = str(error).rstrip(".")
                 self._names = SceneNames({self._entry.name: self._entry}, {})
         return self._names
+
+
+def in_other_case(file: Path) -> Path | None:
+    """Return what exists in place of an absent file, or of its first absent folder, with a name in another letter case."""
+    for absent in (file, *file.parents):
+        try:
+            names = os.listdir(absent.parent)
+        except FileNotFoundError:
+            continue
+        except (OSError, ValueError):
+            return None
+        alike = sorted(name for name in names if name.casefold() == absent.name.casefold())
+        # The file may have arrived meanwhile, and a volume that ignores case lists it under any spelling.
+        return absent.with_name(alike[0]) if alike and not os.path.lexists(absent) else None
+    return None
 
 
 def _stamp_or_reason(file: Path) -> Stamp | str:

@@ -42,6 +42,8 @@ def _of_cause(job: JobRef, blocker: Blocker) -> Problem | None:
             return kinds.other_drive(job, mount=blocker.name)
         case BlockerCause.SILENT_DRIVE:
             return kinds.drive_silent(job, mount=blocker.name)
+        case BlockerCause.LETTER_CASE:
+            return kinds.file_misnamed(job, reason=blocker.message)
         case BlockerCause.SCENE_TOO_LARGE:
             return kinds.scene_too_large(job, reason=blocker.message)
         case BlockerCause.OTHER_ERROR:

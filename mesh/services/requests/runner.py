@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import logging
 import secrets
-import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import replace
@@ -190,15 +189,17 @@ class RequestRunner:
     async def _attempt(self, request: Request, token: str) -> Event | None:
         """Returns None if the request has changed while its files were checked."""
         await load_module("mesh.services.requests.attempt")
+        await load_module("mesh.services.requests.awaited_files")
         from mesh.services.requests.attempt import RequestAttempt
+        from mesh.services.requests.awaited_files import files_blocker
         from mesh.services.requests.specs import spec_of
 
         job, spec, arrival = request.job, spec_of(request), None
         if spec.wait_for_files and request.kind is not RequestKind.PRESS:
             arrival = self._arrival(request)
-            files = await _in_thread(partial(arrival.look, time.monotonic()), self._file_threads)
-            if files.lacking:
-                return Block(Blocker(BlockerKind.FILES, f"it starts when {files.lacking}"))
+            check = partial(files_blocker, arrival, self._node.paths)
+            if blocker := await _in_thread(check, self._file_threads):
+                return Block(blocker)
         async with self._store.lock:
             if not _is_untouched(request, self._store.requests.get(job)):
                 return None

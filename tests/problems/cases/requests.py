@@ -74,6 +74,31 @@ def a_scene_has_not_arrived(lab: Lab) -> Situation:
     return Situation(job, otherwise=lambda: scene.write_text("1"))
 
 
+@case(kinds.file_misnamed)
+def a_scene_arrives_in_another_letter_case(lab: Lab) -> Situation:
+    job, scene = request(lab)
+    export = scene.with_name(scene.name.upper())
+    export.write_text("1")
+    return Situation(job, otherwise=lambda: export.rename(scene))
+
+
+@case(kinds.file_misnamed)
+def the_folder_of_a_scene_has_another_letter_case(lab: Lab) -> Situation:
+    export = lab.farm.new_folder("local") / "Export"
+    job, scene = request(lab, scene=export.with_name("export") / "scene.txt")
+    export.mkdir()
+    (export / scene.name).write_text("1")
+    return Situation(job, otherwise=lambda: export.rename(scene.parent))
+
+
+@case(kinds.drive_absent)
+def the_drive_of_an_awaited_scene_is_unplugged(lab: Lab) -> Situation:
+    drive = new_drive(lab)
+    wait_until_written(lab, lab.submit("-o", drive.mount / "earlier"))
+    job, _ = request(lab, "-o", lab.farm.new_folder("local"), scene=drive.mount / "scene.txt")
+    return Situation(job, otherwise=begin(lab, drive.troubled("is unplugged")))
+
+
 @case(kinds.no_space)
 def another_job_fills_the_disk(lab: Lab) -> Situation:
     first, first_scene = request(lab, "--paused")

@@ -32,6 +32,13 @@ def files_awaited(job: JobRef, *, reason: str) -> Words:
     return Words("Waits for its files", reason)
 
 
+@kind("request-file-misnamed", Outlook.NEEDS_PERSON, Topic.WAITING)
+def file_misnamed(job: JobRef, *, reason: str) -> Words:
+    """A file that the request waits for exists under a name that differs only in letter case."""
+    fixes = (advice("Rename it, and the job starts by itself"), job.cancel().offer_instead("cancel the job"))
+    return Words("A file's name has the wrong case", reason, fixes)
+
+
 @kind("request-no-space", Outlook.PASSES, Topic.WAITING)
 def no_space(job: JobRef, *, reason: str) -> Words:
     """The request's scene does not fit on this machine's disk until other jobs have ended."""
