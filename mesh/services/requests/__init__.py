@@ -13,6 +13,7 @@ With I/O:
 service        what the control API asks: add, edit, cancel and delete a request, and admit its jobs
 runner         the one loop, which starts attempts and records their results
 attempt        one attempt: calls `plan_and_submit`, and returns the result as an event
+awaited_files  why the files of a request have not arrived
 silent_drives  notices that the drive of an attempt hangs
 specs          the spec of each kind of request
 store          applies events, and keeps the records on disk

@@ -111,9 +111,15 @@ def a_disk_is_full(lab: Lab) -> Situation:
 def a_disk_is_full_of_frames_that_are_being_delivered(lab: Lab) -> Situation:
     of_job = job_machines.frames_that_cannot_be_written_fill_the_disks.provoke(lab)
     wait_for_problem(lab, of_job.subject, job_machines.kinds.disks_full_delivering.name)
-    rack = id_of(lab, RACK)
+    rack, free_space = id_of(lab, RACK), refuse_writes(lab, RACK, errno.ENOSPC)
+    wait_for_problem(lab, rack, kinds.disk_full_delivering.name)
     assert not any(found.needs_person for found in lab.client().problems() if found.subject.id == rack)
-    return Situation(rack, otherwise=of_job.otherwise)
+
+    def deliver() -> None:
+        of_job.otherwise()
+        free_space()
+
+    return Situation(rack, otherwise=deliver)
 
 
 @case(kinds.disk_unwritable)
