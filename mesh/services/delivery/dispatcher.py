@@ -122,7 +122,13 @@ class Dispatcher:
                 deliverer.packaging.cancel()
             if folder in self._busy or deliverer.is_serving:
                 continue
-            if mark is None and (job in self._marks or deliverer.wake_at <= now):
+            if not deliverer.frames and (manifest := self._host.views.manifest(job)):
+                # The job was unknown when the node started, and other nodes have sent it again.
+                self._deliverers[job] = Deliverer(
+                    self._context, deliverer.record, manifest.frames, saved=True
+                )
+                wake_at = now
+            elif mark is None and (job in self._marks or deliverer.wake_at <= now):
                 self._marks.pop(job, None)
                 self._unsettled.pop(job, None)
                 deliverer.is_serving = True
@@ -222,6 +228,9 @@ class Dispatcher:
                 return
         finally:
             deliverer.is_serving = False
+        if not deliverer.frames and self._host.views.manifest(job) is not None:  # it has come back meanwhile
+            self._host.revision.bump()
+            return
         del self._deliverers[job]
         with suppress(OSError):  # it is found again at the next start
             self._context.baselines.forget(job)

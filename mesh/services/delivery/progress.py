@@ -25,7 +25,8 @@ class DeliveryProgress:
 
     def state(self, *, is_held: bool) -> DeliveryState:
         record = self.record
-        if self.has_ready() or self.expects_more() or self.is_unverified():
+        # A job that was unknown when the node started has no frames until the dispatcher has noticed its return.
+        if not self.frames or self.has_ready() or self.expects_more() or self.is_unverified():
             return DeliveryState.HELD if is_held else DeliveryState.PENDING
         written = frames_in(record.written)
         if record.package and record.ceded and not self.views.successors(record.job):
