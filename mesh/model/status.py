@@ -393,7 +393,7 @@ class JobStatus:
     superseded: bool = False
     """A newer version has some of the same frames."""
     verdict_ms: int = 0
-    """If the submitting machine is off, when it last reported on the job. Otherwise 0."""
+    """If the submitting machine is off or was removed, when it last reported on the job. Otherwise 0."""
     queue: QueueStatus | None = None
     """Set while the job is in a queue with others."""
     awaits_turn: bool = False

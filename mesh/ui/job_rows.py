@@ -119,9 +119,7 @@ def queue_note(job: JobStatus) -> str:
 
 
 def verdict_age(job: JobStatus) -> str:
-    return (
-        f"{duration(max(0.0, time.time() - job.verdict_ms / 1000))} ago; the machine that submitted it is off"
-    )
+    return f"{duration(max(0.0, time.time() - job.verdict_ms / 1000))} ago; the machine that submitted it is off or was removed"
 
 
 def machines_cell(job: JobStatus) -> str:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from datetime import timedelta
 from pathlib import Path
+from unittest.mock import patch
 
 import pytest
 import trio
@@ -11,6 +12,7 @@ import trio
 from mesh.cli.local import admission as admitting
 from mesh.cli.local.admission import Wanted, admit
 from mesh.cli.local.join import typed_code
+from mesh.cli.shared import solo as temporary
 from mesh.config.paths import Paths
 from mesh.config.settings import DiscoveryConfig, NodeConfig
 from mesh.identity.certificates import utc_now
@@ -163,6 +165,17 @@ def test_who_was_removed_hears_why_and_joins_again_with_a_new_code(paths: Paths)
     with pytest.raises(RemovedFromMesh, match="An admin on studio removed this machine"):
         admitted(paths)
     assert admitted(paths, code_of(mesh)).mesh_name == "studio"
+
+
+def test_a_command_that_starts_a_temporary_node_reports_the_removal(
+    paths: Paths, capsys: pytest.CaptureFixture[str]
+) -> None:
+    mesh = studio(paths.home)
+    joined = admitted(paths, code_of(mesh))
+    (out,) = removal(mesh, joined.node_id, "ada", ())
+    keep_statements(joined, (*founding(mesh), out))
+    with patch.object(temporary, "_own_node"), temporary.any_node(paths):
+        assert "without the farm. An admin on studio removed this machine" in capsys.readouterr().err
 
 
 def test_a_code_with_a_slip_is_asked_for_again(

@@ -32,3 +32,13 @@ def test_a_job_that_returns_from_other_nodes_is_delivered(tmp_path):
         lab.submit("--paused")  # any news wakes the dispatcher
         wait_until_written(lab, job)
         assert len(list(Path(status_of(lab, job).destination).parent.glob("*.png"))) == 3
+
+
+def test_a_machine_that_was_removed_while_off_is_told_that_its_new_code_is_still_good(tmp_path):
+    with new_lab(tmp_path) as lab:
+        job = the_submitter_is_removed_before_it_writes.provoke(lab).subject
+        code = lab.client(RACK).invite(1, 1.0)
+        assert "run the same command again" in lab.run(DESK, "join", code, "--headless", *LOOPBACK).stderr
+        lab.start(DESK, code=code)
+        lab.wait_for_state(job, JobState.DONE)
+        wait_until_written(lab, job)

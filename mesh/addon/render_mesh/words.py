@@ -214,7 +214,7 @@ def _word(job):
 def verdict_notes(job, now):
     """Yield what the icon does not show: the age of the verdict."""
     if job.get("verdict_ms"):
-        yield f"As of {_moment(job['verdict_ms'], now)}. The machine that submitted it is off"
+        yield f"As of {_moment(job['verdict_ms'], now)}. The machine that submitted it is off or was removed"
 
 
 def _moment(unix_ms, now):

@@ -53,12 +53,17 @@ from mesh.identity.errors import BadInviteCode
 from mesh.identity.invite_text import MAX_INVITE_LENGTH, parse_invite
 from mesh.jobs.spec.values import Duration
 from mesh.node.errors import HomeUnwritable
+from mesh.node.membership.local_member import RemovedFromMesh
 from mesh.node.storage.folder_lock import HolderKind, occupant, occupied
 from mesh.system import files, processes
 from mesh.wire.effects import Address
 
 _LOG_BYTES = 5_000_000
 _SETTINGS_SECONDS = 2.0
+_CODE_IS_UNUSED = (
+    "The invite code was not used, because this machine did not know that it had been removed. "
+    "To join with that code, run the same command again."
+)
 _CODE_IS_VISIBLE = (
     "Warning: other users of this machine can read an invite code on the command line. "
     "Use `mesh join --code`, which prompts for the code or reads it from standard input."
@@ -406,7 +411,13 @@ def _run(
         admitted = admit(paths, config, Wanted(code, at, found, life.solo, ask if can_ask else None))
         if life.solo and life.ephemeral and is_farm_member(paths):
             life = replace(life, solo=False, leaves=True)
-        return _serve(config, paths, admitted, (*admitted.peers, *((at,) if at else ())), life, started)
+        try:
+            return _serve(config, paths, admitted, (*admitted.peers, *((at,) if at else ())), life, started)
+        except RemovedFromMesh:
+            # Using the code now would undo a removal that an admin has only just ordered.
+            if code is not None and not admitted.news:
+                click.echo(_CODE_IS_UNUSED, err=True)
+            raise
 
 
 def typed_code(question: str) -> str:

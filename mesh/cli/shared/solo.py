@@ -83,6 +83,8 @@ def _reach(paths: Paths, use: NodeUse, stack: ExitStack) -> tuple[Client, bool]:
             holder = occupant(paths.home)
             return client, holder is not None and holder.doing is HolderKind.ONE_COMMAND
         if holder is None:
+            if paths.identity.exists():
+                _warn_if_removed(paths)
             try:
                 return stack.enter_context(_own_node(paths, use)), True
             except _Overtaken:
@@ -96,6 +98,19 @@ def _reach(paths: Paths, use: NodeUse, stack: ExitStack) -> tuple[Client, bool]:
             told = True
             click.echo(f"Waiting for the node on this machine (process {holder.pid}) to start.", err=True)
         time.sleep(_POLL)
+
+
+def _warn_if_removed(paths: Paths) -> None:
+    """The temporary node replaces a removed machine's identity, so no later command can report the removal."""
+    from mesh.identity.folder import load  # loads the cryptography library
+    from mesh.node.membership.local_member import RemovedFromMesh, check_member
+
+    try:
+        check_member(load(paths.identity))
+    except RemovedFromMesh as error:
+        click.echo(f"This command runs without the farm. {error}", err=True)
+    except (MeshError, OSError):  # the node repairs or reports it
+        return
 
 
 @contextmanager
