@@ -98,7 +98,10 @@ def _explain(message: str, text: str) -> BadToml:
     line = lines[min(number, len(lines)) - 1]
     reason = f"line {number} is not valid TOML ({problem}): {without_passwords(line.strip())[:200]!r}"
     if (corrected := _corrected(line)) is not None:
-        return BadToml(reason, f"Write: {without_passwords(corrected)}")
+        # The parser does not know the setting's type, and quotes do not turn a word into a number.
+        is_word = re.search(r'= "[A-Za-z]+"$', corrected) and '"' not in line
+        caveat = "A number needs digits, and text needs quotes. For text, write" if is_word else "Write"
+        return BadToml(reason, f"{caveat}: {without_passwords(corrected)}")
     character = line[column - 1 : column]
     if character and not (character.isascii() and character.isprintable()):
         name = f"U+{ord(character):04X} {unicodedata.name(character, 'control character')}"

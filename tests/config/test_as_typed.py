@@ -128,6 +128,7 @@ def test_an_invalid_line_is_quoted_with_a_correction_that_works(load, line: str,
     ("text", "message"),
     [
         ("threads ＝ 2", "U+FF1D FULLWIDTH EQUALS SIGN in column 9"),
+        ("threads = four", "A number needs digits"),
         ('cache.limit = "1,500 GB"', "such as 20 GB"),
         (f'name = "{"渲" * 22}"', "at most 63 bytes"),
         (f'tags = ["{"ü" * 17}"]', "at most 32 bytes"),

@@ -211,7 +211,9 @@ class MachineService:
             return _answer(target, OrderOutcome.PENDING, f"is sent a Wake-on-LAN packet by {wakers}")
         if Receipt.REFUSED in receipts:
             return _answer(
-                target, OrderOutcome.REFUSED, "refused the order; `mesh status` on that machine shows why"
+                target,
+                OrderOutcome.REFUSED,
+                "refused the order; the events of `mesh status` on that machine show why",
             )
         if Receipt.PENDING in receipts:
             return _answer(target, OrderOutcome.PENDING, _pending_text(target, order, word))

@@ -49,7 +49,7 @@ def _with_finding(sentence: str, finding: str) -> str:
 @kind("machine-lost", Outlook.NEEDS_PERSON)
 def lost(machine: ProblemSubject, remedy: str, *, finding: str) -> Words:
     """A machine has stopped answering without saying goodbye."""
-    sentence = _with_finding("it stopped answering, and other machines take over its work", finding)
+    sentence = _with_finding("it stopped answering, and other machines may take over its work", finding)
     return Words("Stopped answering", sentence, (advice(remedy or _SWITCH_ON),))
 
 
