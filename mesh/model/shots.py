@@ -32,6 +32,8 @@ class FilmPlace:
     """The entry's place in the file, from 0."""
     has_own_frames: bool = True
     """False if `--frames` on the command line has replaced the entry's frames."""
+    shot_frames: str = ""
+    """All frames that the file states for the shot, if `--frames` has replaced them or the shot has several entries."""
 
     def is_in_same_file(self, other: FilmPlace) -> bool:
         """Whether both are places in one save of one job file."""

@@ -188,9 +188,14 @@ def test_a_copy_never_replaces_a_file_that_the_shot_was_made_from(film):
 @pytest.mark.parametrize("trouble", ["is unplugged", "fails"])
 def test_only_removed_files_shorten_a_shot_of_typed_frames(farm, trouble):
     with closing(Film(farm, "drive")) as film:
-        update(film, 4, "--frames", "1-4")
+        typed = (
+            "-o",
+            film.keys(film.shots["hall"])["output"].replace("out/", f"{film.folder}/out/"),
+            "--frames",
+        )
+        update(film, 4, *typed, "1-4")
         edit(film, "hall")
-        update(film, 4, "--frames", "1-2")
+        update(film, 4, *typed, "1-2")
         with film.drive.troubled(trouble):
             code, output, movie = encode(film, "hall")
         assert (code, movie) == (1, None), output
@@ -299,6 +304,66 @@ def test_the_entries_of_one_shot_state_its_frames_together(film):
 
     succeed(film, "submit", film.save(".film.toml", entry), "--update")
     assert encode(film, "hall")[::2] == (0, delivered(film)[:2])
+
+
+def listed(film, *what):
+    """The frames and the state of each of this film's shots."""
+    found = json.loads(succeed(film, "shots", *what, "--json"))
+    return [
+        (row["frames"], row["state"]) for row in found if row["destination"].startswith(f"{film.folder}/")
+    ]
+
+
+def test_one_job_serves_every_entry_of_a_shot_that_was_split_later(film):
+    update(film, 4)
+    entry = film.job_file([film.shots["hall"]])
+    file = film.save(".film.toml", entry.replace('"1-4"', '"1-2"') + entry.replace('"1-4"', '"3"'))
+
+    output = succeed(film, "submit", file, "--update")
+
+    assert ("hall.0004.png" in output, "hall.0003.png" in output, "hall.0001.png" in output) == (
+        True,
+        False,
+        False,
+    )
+    assert listed(film, "hall") == [("1-3", "unchecked")]
+    assert encode(film, "hall")[::2] == (0, delivered(film)[:3])
+
+
+@pytest.mark.parametrize("first", [(), ("--frames", "1-4")])
+def test_an_update_of_some_frames_does_not_propose_removing_the_others(film, first):
+    update(film, 4, *first)
+    assert submit(film, ["hall"], "--update", "--frames", "2") == (0, "hall: up to date\n")
+
+
+def test_a_job_file_states_its_shot_although_only_one_frame_was_ever_requested(film):
+    update(film, 4, "--frames", "2")
+    assert listed(film, "hall") == [("1-4", "stale")]
+    code, output, movie = encode(film, "hall")
+    assert (code, movie) == (1, None), output
+    run_proposal(film, output)
+    assert listed(film, "hall") == [("1-4", "up-to-date")]
+
+
+def test_a_test_in_another_folder_is_no_shot_of_the_film(film):
+    update(film, 4, "--frames", "2", "-o", f"{film.folder}/test/")
+    (row,) = (
+        row
+        for row in json.loads(succeed(film, "shots", "hall", "--json"))
+        if str(film.folder) in row["destination"]
+    )
+    assert (row["frames"], row["film"]) == ("2", "")
+
+
+def test_some_typed_frames_in_a_new_version_folder_do_not_shorten_the_shot(film):
+    flags = ("--new-version", "-o", f"{film.folder}/out/hall/", "--frames")
+    update(film, 4, *flags, "1-4")
+    edit(film, "hall")
+    update(film, 4, *flags, "2")
+
+    assert listed(film, "hall") == [("1-4", "stale")]
+    code, output, movie = encode(film, "hall")
+    assert (code, "only an older version has frames 1" in output, movie) == (1, True, None), output
 
 
 def test_shots_of_different_sizes_are_not_joined(film):

@@ -10,11 +10,12 @@ from functools import cache
 
 from mesh.errors import marked
 from mesh.jobs.planning.file_states import FileState, Protection, State
-from mesh.jobs.planning.plan import LeftNote, PlannedJob
-from mesh.jobs.planning.shot_requests import states_whole_shot
+from mesh.jobs.planning.plan import LeftNote, PlannedJob, ShotUpdate
+from mesh.jobs.planning.shot_requests import frames_that_stay, states_whole_shot
 from mesh.jobs.planning.update_work import ShotWork
 from mesh.jobs.results.outputs import name_key
 from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.loading import ShotLoader
 from mesh.model.frames import frames_in_words
 from mesh.model.status import MeshStatus
 from mesh.model.words import harmless, listed
@@ -162,18 +163,26 @@ def _leftover_notes(work: ShotWork) -> Iterator[str]:
             files=file_names(files),
             them=them,
         )
-    staying = [
+
+
+def unwritten_files(work: ShotWork, loader: ShotLoader) -> tuple[FileState, ...]:
+    """A request for some frames says nothing against the current files of the shot's other frames."""
+    files = [
         file for file in work.leftovers if file.state is not State.PROTECTED and file.frame not in work.needed
     ]
-    if files := [file for file in staying if file.reason]:
-        note = unwritten_note(files, f"from an earlier version of {work.job.name}")
-        yield (
-            marked("{note}. If you do, update the shot without --frames", note=note)
-            if work.job.spec.frames
-            else note
-        )
-    if files := [file for file in staying if not file.reason]:
-        yield unwritten_note(files, "from an earlier request")
+    staying = set(frames_that_stay(work.job, loader) if files else ())
+    return tuple(file for file in files if file.reason or file.frame not in staying)
+
+
+def unwritten_notes(job: PlannedJob, update: ShotUpdate) -> Iterator[LeftNote]:
+    unwritten = [file for file in update.unwritten if file.frame not in update.other_entries]
+    if files := [file for file in unwritten if file.reason]:
+        note = unwritten_note(files, f"from an earlier version of {job.name}")
+        if not states_whole_shot(job.scene):
+            note = marked("{note}. Otherwise update the shot without --frames", note=note)
+        yield LeftNote(note)
+    if files := [file for file in unwritten if not file.reason]:
+        yield LeftNote(unwritten_note(files, "from an earlier request"))
 
 
 def _old_movie_notes(work: ShotWork, records: Records) -> Iterator[str]:

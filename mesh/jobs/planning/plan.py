@@ -7,7 +7,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import field, replace
 from functools import lru_cache
 from pathlib import Path
-from typing import Any, NamedTuple
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from mesh.api.bodies.exports import ShotPackageRequest
 from mesh.api.bodies.plans import NoteKind, PlanNote, PlanStep, ShotPlan, StepKind, UpdateAction
@@ -37,6 +37,9 @@ from mesh.model.problems.kinds.job_data import scene_lost
 from mesh.model.status import JobStatus
 from mesh.model.words import listed
 from mesh.system.real_paths import real_path
+
+if TYPE_CHECKING:  # most requests update nothing
+    from mesh.jobs.planning.file_states import FileState
 
 
 @dataclass(frozen=True, slots=True)
@@ -196,6 +199,10 @@ class ShotUpdate:
     writer: str = ""
     """A job that has written current frames."""
     left: tuple[LeftNote, ...] = ()
+    unwritten: tuple[FileState, ...] = ()
+    """The shot's files that this job does not write. They get their notes once the job file's other entries are known."""
+    other_entries: frozenset[int] = frozenset()
+    """The frames that other entries of its job file state for the same shot."""
     may_overwrite: bool = True
     """False if the request has a comp. Only an update lets one shot wait for the files of another."""
     doubted: tuple[str, ...] = ()

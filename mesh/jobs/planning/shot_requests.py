@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import secrets
+from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -73,7 +74,7 @@ def states_whole_shot(scene: InspectedScene) -> bool:
 
 
 def shot_request(job: PlannedJob) -> ShotRequest:
-    scene, spec = job.scene, job.spec
+    scene = job.scene
     wish = scene.wish.wish if scene.wish else None
     environment = os.environ if wish is None or wish.environment is None else wish.environment
     return ShotRequest(
@@ -84,13 +85,47 @@ def shot_request(job: PlannedJob) -> ShotRequest:
         given_folder=os.path.abspath(job.pattern.folder),
         has_place=job.is_written or job.destination is not None,
         look=scene.look_key,
-        film=None if scene.is_upload else spec.film,  # an upload may name any path
+        film=None if scene.is_upload else _film_place(job),  # an upload may name any path
         request=scene.stored.id if scene.stored else "",
         spec=_recorded_fields(job) if _can_be_repeated(job) else None,
         environment=scene.engine.variables(environment),
         origin=str(wish.access.origin or "") if wish else "",
         readable=str(scene.readable or ""),
     )
+
+
+def _film_place(job: PlannedJob) -> FilmPlace | None:
+    film, plan = job.spec.film, job.scene.plan
+    if film is None:
+        return None
+    if film.has_own_frames:
+        in_others = job.update.other_entries if job.update else ()
+        return replace(film, shot_frames=format_frames({*job.scene.frames, *in_others}) if in_others else "")
+    own_range = plan.implied_options.get("frames", "") if plan else ""
+    return replace(film, shot_frames=film.shot_frames or own_range)
+
+
+def frames_of_other_entries(jobs: Sequence[PlannedJob]) -> dict[PlannedJob, frozenset[int]]:
+    """For each entry of a shot that its job file states in parts, the frames of the other parts."""
+    entries: dict[tuple[str, ...], list[PlannedJob]] = defaultdict(list)
+    for job in jobs:
+        if job.spec.film:
+            entries[
+                job.spec.film.file, job.name, os.path.abspath(job.pattern.folder), job.pattern.stem
+            ].append(job)
+    return {
+        job: frozenset(frame for other in parts if other is not job for frame in other.scene.frames)
+        for parts in entries.values()
+        for job in parts
+    }
+
+
+def frames_that_stay(job: PlannedJob, loader: ShotLoader) -> tuple[int, ...]:
+    """The frames that belong to the shot whether or not this request asks for them."""
+    if states_whole_shot(job.scene):
+        return ()
+    film = _film_place(job)
+    return frames_in(film.shot_frames if film else "") or history_of_planned(job, loader).frames
 
 
 def _can_be_repeated(job: PlannedJob) -> bool:

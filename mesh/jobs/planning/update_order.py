@@ -18,9 +18,11 @@ from mesh.api.bodies.plans import NoteKind
 from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
 from mesh.jobs.planning.clashes import ReadsOldFrames
+from mesh.jobs.planning.left_files import unwritten_notes
 from mesh.jobs.planning.needed_drives import NeededDrives
 from mesh.jobs.planning.other_shots import notes_on_other_shots
 from mesh.jobs.planning.plan import PlannedJob
+from mesh.jobs.planning.shot_requests import frames_of_other_entries
 from mesh.jobs.results.destination import delivered_pattern
 from mesh.jobs.results.drives import is_on_drive
 from mesh.jobs.results.freshness import frame_files
@@ -157,14 +159,14 @@ def in_update_order(
         return list(jobs)
     placed: dict[PlannedJob, PlannedJob] = {}
     notes = notes_on_other_shots(jobs, farm.values(), records)
+    other_entries = frames_of_other_entries(jobs)
     has_comp = any(_is_comp(job, reads[job], records) for job in jobs)
     for job in order:
         placed[job] = replace(job, after=tuple(placed[one] for one in job.after))
         if job.update:
-            left = (*job.update.left, *notes.get(job, ()))
-            placed[job] = replace(
-                placed[job], update=replace(job.update, left=left, may_overwrite=not has_comp)
-            )
+            update = replace(job.update, other_entries=other_entries.get(job, frozenset()))
+            left = (*update.left, *unwritten_notes(job, update), *notes.get(job, ()))
+            placed[job] = replace(placed[job], update=replace(update, left=left, may_overwrite=not has_comp))
         with mistakes:
             read = {
                 placed[one] if isinstance(one, PlannedJob) else one: file for one, file in reads[job].items()

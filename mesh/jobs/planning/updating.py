@@ -16,7 +16,7 @@ from mesh.jobs.controls import Controls, assumed_controls, changed_controls, con
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.file_states import Comparison, Protection, State
 from mesh.jobs.planning.known_jobs import KnownJobs
-from mesh.jobs.planning.left_files import left_notes, rendered_on
+from mesh.jobs.planning.left_files import left_notes, rendered_on, unwritten_files
 from mesh.jobs.planning.namesakes import Namesakes
 from mesh.jobs.planning.other_shots import OtherShots, input_notes
 from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
@@ -145,6 +145,7 @@ class Updater:
             source=work.source.job if work.source else "",
             writer=work.holders[0] if work.holders else "",
             left=(*left_notes(work, self.jobs.mesh, self._records), *input_notes(stale_inputs)),
+            unwritten=unwritten_files(work, self._loader),
             is_protected=any(file.state is State.PROTECTED for file in work.kept()),
             doubted=tuple(self._doubted_jobs(work)),
             rendered_on=rendered_on(work, self.jobs.mesh),

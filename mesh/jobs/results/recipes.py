@@ -168,7 +168,8 @@ def _serving(recipe: JobRecipe, request: ShotRequest, version: VersionTag | None
     # A press of the add-on has no spec, and a request for one scene does not take the shot out of its film.
     loses_spec = old.spec and not request.spec and old.frames == request.frames
     if (request.is_whole or (is_covered and not old.is_whole)) and not loses_spec:
-        recipe = replace(recipe, request=replace(request, film=request.film or old.film))
+        kept = replace(old.film, shot_frames="") if old.film and request.is_whole else old.film
+        recipe = replace(recipe, request=replace(request, film=request.film or kept))
     return replace(recipe, version=version or recipe.version)
 
 

@@ -69,6 +69,14 @@ class Take:
         return tuple(sorted({*frames_in(scanned), *self.frames}))
 
     @property
+    def stated_frames(self) -> tuple[int, ...]:
+        """The whole shot, as its scene or its job file had it then. Empty if only typed frames are known."""
+        if self.request is None:
+            return ()
+        in_film = self.request.film.shot_frames if self.request.film else ""
+        return frames_in(in_film or (self.request.frames if self.request.is_whole else ""))
+
+    @property
     def frames(self) -> tuple[int, ...]:
         """The frames that it renders. They are known only while the farm has it."""
         return frames_in(self.status.frames) if self.status else ()

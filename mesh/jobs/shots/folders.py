@@ -36,14 +36,15 @@ class FileSpellings:
 
 
 def wanted_frames(history: ShotHistory, drives: Drives) -> tuple[int, ...]:
-    """Typed frames cannot shorten a shot. It is shorter once the user has removed all files that only older versions have."""
+    """Typed frames cannot shorten a shot. It is shorter once the user has removed all files of the frames that only older
+    versions have, in whichever version folder."""
     current = history.current
     if history.has_stated_frames or current is None:
         return history.frames
     asked = {frame for take in current.takes for frame in take.asked_frames}.union(current.held)
     own = tuple(frame for frame in history.frames if frame in asked)
-    holders = ((frame, history.holder(frame)) for frame in history.frames if frame not in asked)
-    older = [holder.held[frame] for frame, holder in holders if holder]
+    others = set(history.frames) - asked
+    older = [file for version in history.versions for frame, file in version.held.items() if frame in others]
     if not own or drives.missing({file.folder for file in older}):
         return history.frames
     spellings = FileSpellings()

@@ -101,7 +101,12 @@ class ShotHistory:
     @property
     def has_several_entries(self) -> bool:
         """Whether its job file states it in parts, each with its own frames and perhaps its own options."""
-        return len(_entries(self.standing)) > 1
+        entries = _entries(self.standing)
+        # One job serves several entries if the shot was split after it was rendered.
+        is_shared = any(
+            set(take.asked_frames) < set(take.stated_frames) for take in entries if _is_whole(take)
+        )
+        return len(entries) > 1 or is_shared
 
     @property
     def next_number(self) -> int:
@@ -261,14 +266,15 @@ def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
 
 def _frames(takes: Sequence[Take], files: Iterable[WrittenFile]) -> tuple[tuple[int, ...], bool]:
     """A request for some frames adds them to the shot. Only one that states all frames can remove any."""
-    frames = {frame for take in _entries(takes) for frame in take.asked_frames}
+    frames = {frame for take in _entries(takes) for frame in take.stated_frames}
     unrecorded: set[str] = set()
     has_stated = False
     for take in reversed(takes):
         frames.update(take.asked_frames)
         if take.request is None:
             unrecorded.add(take.id)
-        elif take.request.is_whole:
+        elif stated := take.stated_frames:
+            frames.update(stated)
             has_stated = True
             break
     frames.update(file.frame for file in files if file.job in unrecorded)
@@ -277,10 +283,14 @@ def _frames(takes: Sequence[Take], files: Iterable[WrittenFile]) -> tuple[tuple[
 
 def _entries(takes: Sequence[Take]) -> list[Take]:
     """If a job file has stated the frames last, the newest take of each entry that it has for the shot."""
-    stated = [(take, take.request.film) for take in takes if take.request and take.request.is_whole]
+    stated = [(take, take.request.film) for take in takes if take.request and take.stated_frames]
     last = stated[-1][1] if stated else None
     entries = {film.index: take for take, film in stated if film and last and film.is_in_same_file(last)}
     return list(entries.values())
+
+
+def _is_whole(take: Take) -> bool:
+    return take.request is not None and take.request.is_whole
 
 
 def _files_by_frame(files: Iterable[WrittenFile], takes: Sequence[Take]) -> dict[str, dict[int, WrittenFile]]:

@@ -189,6 +189,10 @@ class WholeShot:
         holder = self.history.holder(frame)
         if frame in self.jobs:
             return _UNFINISHED
+        if holder is None:  # an older version may have it in a folder of its own
+            holder = next(
+                (other for other in (self.version, *self.history.versions) if frame in other.held), None
+            )
         if holder is not None and holder is not self.version:
             return _OLDER
         written = self._written.get(frame, [])
@@ -215,9 +219,9 @@ class WholeShot:
     def _is_in_film(self, frames: Sequence[int]) -> bool:
         """An update of the job file does not render frames that were only typed."""
         typed = (take.request for take in self.history.standing if take.request and not take.request.is_whole)
-        stated = (take.request for take in self.history.standing if take.request and take.request.is_whole)
+        stated = (take.stated_frames for take in self.history.standing)
         only_typed = {frame for request in typed for frame in frames_in(request.frames)}
-        return only_typed.difference(*(frames_in(request.frames) for request in stated)).isdisjoint(frames)
+        return only_typed.difference(*stated).isdisjoint(frames)
 
 
 _UNFINISHED = "the farm has not finished {}"

@@ -19,7 +19,8 @@ from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key, PathBase
 from mesh.jobs.spec.options import FIELDS, implied_engine, read_value, with_values, written_keys
 from mesh.jobs.spec.values import on_this_machine
-from mesh.model.frames import parse_ranges
+from mesh.model.frames import format_frames, parse_frames, parse_ranges
+from mesh.model.shots import FilmPlace
 
 GivenValues = Sequence[tuple[Key, Any]]
 Overrides = Callable[[Engine[Any]], GivenValues]
@@ -73,7 +74,7 @@ def entry_spec(
     if not files:
         return None
     spec = with_values(JobSpec(files, str(entry.folder.absolute())), (*given, *overrides))
-    spec = replace(spec, film=entry.film and replace(entry.film, has_own_frames="frames" not in replaced))
+    spec = replace(spec, film=_film_place(entry, replaced))
     if spec.output is None and not spec.scene_output and entry.folder != Path():
         spec = replace(spec, output=os.path.join(entry.folder, DEFAULT_FOLDER))
     if (
@@ -91,6 +92,19 @@ def entry_spec(
         )
         spec = spec.without_package()
     return spec if "movie" in replaced else _sparing_the_movie(spec, replaced, note)
+
+
+def _film_place(entry: JobEntry, replaced: set[str]) -> FilmPlace | None:
+    """A test of some frames in another folder is no shot of the film."""
+    if entry.film is None or "frames" not in replaced:
+        return entry.film
+    if "output" in replaced:
+        return None
+    try:
+        stated = format_frames(parse_frames(",".join(entry.texts("frames"))))
+    except MeshError:  # the scene has the range, or the key has a mistake that does not matter now
+        stated = ""
+    return replace(entry.film, has_own_frames=False, shot_frames=stated)
 
 
 def _sparing_the_movie(spec: JobSpec, replaced: set[str], note: Callable[[str], None]) -> JobSpec:
