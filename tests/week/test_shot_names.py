@@ -275,6 +275,36 @@ def test_a_film_is_one_movie_of_its_shots_in_order(film):
     assert encode(film, job_file(film))[::2] == (0, delivered(film, "van") + delivered(film))
 
 
+def test_a_film_shows_retouches_and_a_name_reports_that_it_does_not(film):
+    update(film, 2, shot="van")
+    job, rendered = update(film, 2).job, delivered(film)
+    film.retouch("out/hall/hall.0002.png")
+    whole = delivered(film, "van") + delivered(film)
+
+    code, output, movie = encode(film, "hall")
+    assert (code, movie, "without your changes to frame 2" in output) == (0, rendered, True), output
+    assert encode(film, job_file(film))[::2] == (0, whole)
+    succeed(film, "delete", job)
+    assert encode(film, job_file(film))[::2] == (0, whole)
+
+
+def test_a_film_does_not_take_a_restored_file_for_a_retouch(film):
+    update(film, 2, shot="van")
+    update(film, 2)
+    old = (frame := film.folder / "out/hall/hall.0002.png").read_bytes()
+    edit(film, "hall")
+    update(film, 2)
+    whole = delivered(film, "van") + delivered(film)
+    frame.write_bytes(old)
+    assert encode(film, job_file(film))[::2] == (1, whole)
+
+
+def test_a_shot_has_the_frame_rate_that_was_requested_with_it(film):
+    update(film, 2, "--movie", film.folder / "review.mp4", "--fps", "12")
+    for at, source in enumerate(("hall", film.folder / ".some.toml")):
+        assert "assumed" not in succeed(film, "encode", source, "-o", film.folder / f"{at}.mp4")
+
+
 def test_a_film_names_all_its_incomplete_shots(film):
     update(film, 2)
     film.set_length("hall", 3)

@@ -20,7 +20,7 @@ from mesh.jobs.shots.facts import frames_in
 from mesh.jobs.shots.film_source import joined_shots
 from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.shots.loading import ShotLoader
-from mesh.jobs.shots.movie_source import source_of_files
+from mesh.jobs.shots.movie_source import source_of_files, with_retouch_warning
 from mesh.jobs.shots.whole import ShotIncomplete, WholeShot, whole_shot
 from mesh.model.look import Look
 from mesh.model.problems.fix import command_line
@@ -60,7 +60,10 @@ def film_frames(client: Client, file: Path, frames: str, wish: MovieWish) -> tup
     for shot in shots:
         shot.needs_light = wish.look != Look()
     with telling("Reading the shots."):
-        sources = [source_of_files(client, shot, scratch_folder(), wish.overrides) for shot in shots]
+        sources = [
+            with_retouch_warning(shot, source_of_files(client, shot, scratch_folder(), wish.overrides))
+            for shot in shots
+        ]
     return joined_shots(file.stem, sources, frames, wish.overrides), code
 
 
@@ -70,6 +73,7 @@ def _finished_shot(client: Client, row: ShotStatus, history: ShotHistory | None,
         gaps = "this machine has not rendered it"
         raise ShotIncomplete(name=row.name, gaps=gaps, remedy=f"Complete it with: {update}")
     shot = whole_shot(client, history, stated=frames_in(row.frames))
+    shot.takes_retouches = row.state is ShotState.UP_TO_DATE
     shot.check_complete(is_finished=True)
     return shot
 

@@ -50,7 +50,25 @@ def named_source(
     shot = named_frames(client, text, frames)
     if shot is None:
         return job_frames(client, text, frames)
-    return shot_source(client, shot, scratch=scratch, overrides=overrides, on_wait=on_wait, look=look)
+    source = shot_source(client, shot, scratch=scratch, overrides=overrides, on_wait=on_wait, look=look)
+    return with_retouch_warning(shot, source)
+
+
+def with_retouch_warning(shot: WholeShot, source: FrameSource) -> FrameSource:
+    """The farm's frames take the place of changed files, which the user may expect to see."""
+    if shot.takes_retouches:
+        return source
+    try:
+        changed = {file.receipt.frame for file in shot.changed_files() if _is_picture(shot, file)}
+    except OSError:  # the farm has the frames, so their drive is not needed
+        return source
+    if not changed:
+        return source
+    warning = (
+        f"the farm's frames of {shot.name} are used, without your changes to {frames_in_words(changed)}. "
+        f"To use the changed files, name their folder {shot.newest.folder} instead of the shot"
+    )
+    return replace(source, warnings=(*source.warnings, warning))
 
 
 def shot_source(
@@ -70,7 +88,8 @@ def shot_source(
     """
     if job := shot.only_job:
         source = job_frames(client, job.id, shot.selection(job, shot.frames))
-        return replace(source, whole=(shot.all_frames[0], shot.all_frames[-1]))
+        rate = source.rate or shot.requested_rate
+        return replace(source, rate=rate, whole=(shot.all_frames[0], shot.all_frames[-1]))
     shot.needs_light = look != _NO_LOOK
     shot.check_complete(is_finished=on_wait is None)
     if on_wait and shot.unfinished:
@@ -155,8 +174,11 @@ def delivered_picture(shot: WholeShot, frame: int) -> DeliveredFile | None:
     """None while the frame's job is unfinished, because it may be rendering the frame again."""
     if frame in shot.jobs and shot.jobs[frame].is_under_way:
         return None
-    ending = picture_ending(shot).lower()
-    return next((file for file in shot.files(frame) if file.name.lower() == file.base.lower() + ending), None)
+    return next((file for file in shot.files(frame) if _is_picture(shot, file)), None)
+
+
+def _is_picture(shot: WholeShot, file: DeliveredFile) -> bool:
+    return file.name.lower() == (file.base + picture_ending(shot)).lower()
 
 
 def private_copy(shot: WholeShot, file: DeliveredFile, work: Path) -> Path:
@@ -204,6 +226,7 @@ def with_files(shot: WholeShot, scene: FrameSource | None, paths: Mapping[int, P
         scene,
         name=shot.name,
         frames=shot.frames,
+        rate=scene.rate or shot.requested_rate,
         picture=Picture(*scene.size, files=(f"*{extension}",)),
         view=view,
         job=None,

@@ -6,6 +6,8 @@ import hashlib
 import os
 from collections import defaultdict
 from collections.abc import Collection, Iterable, Mapping, Sequence
+from contextlib import suppress
+from fractions import Fraction
 from functools import cached_property
 from pathlib import Path
 from typing import NamedTuple
@@ -22,6 +24,7 @@ from mesh.jobs.shots.facts import Take, frames_in
 from mesh.jobs.shots.folders import FileSpellings, wanted_frames
 from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.shots.naming import named_shot
+from mesh.media.settings import parse_rate
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.problems.fix import command_line
 from mesh.model.status import JobState
@@ -85,6 +88,9 @@ class WholeShot:
         self._files: dict[int, tuple[DeliveredFile, ...]] = {}
         self.needs_light = False
         """Whether a movie applies a view of its own, so that the built-in renderer's PNG files are of no use."""
+        self.takes_retouches = False
+        """Whether changed files count as its frames. Set it only if a check has just found the shot up to date, because a
+        changed file can also be that of another version."""
         self.all_frames = stated or wanted_frames(history, Drives(records.paths))
         self.frames = select_frames(self.name, self.all_frames, chosen) if chosen else self.all_frames
         self.jobs = self._jobs_by_frame(rendered)
@@ -135,6 +141,15 @@ class WholeShot:
         return tuple(f"*{ending}" for ending in take.endings) if recorded is None else tuple(recorded)
 
     @property
+    def requested_rate(self) -> Fraction | None:
+        """The --fps of the last request that gave one."""
+        requests = (take.request for take in reversed(self.version.takes) if take.request)
+        rates = (request.spec.get("fps") for request in requests if request.spec)
+        with suppress(MeshError):  # nothing has checked it if the request had no movie
+            return next(map(parse_rate, filter(None, rates)), None)
+        return None
+
+    @property
     def warnings(self) -> tuple[str, ...]:
         reasons = (take.status.outdated for take in self.version.takes if take.status)
         return tuple(f"{self.name} is outdated: {reason}" for reason in dict.fromkeys(reasons) if reason)
@@ -142,14 +157,23 @@ class WholeShot:
     # --- delivered files ------------------------------------------------------------------------------
 
     def files(self, frame: int) -> tuple[DeliveredFile, ...]:
-        """All files of a frame, or none unless each of them matches its receipt."""
+        """All files of a frame, or none unless each of them matches its receipt or is a retouch that counts."""
         if frame not in self._files:
             written = self._written.get(frame, [])
-            self._files[frame] = tuple(written) if all(map(self._is_intact, written)) else ()
+            self._files[frame] = tuple(written) if all(map(self._is_usable, written)) else ()
         return self._files[frame]
 
-    def _is_intact(self, file: DeliveredFile) -> bool:
-        return self._records.digest(str(file.path), file.receipt) == file.receipt.digest
+    def changed_files(self) -> list[DeliveredFile]:
+        """The files that exist, but no longer match their receipts."""
+        written = (file for frame in self.frames for file in self._written.get(frame, ()))
+        return [file for file in written if self._digest(file) not in ("", file.receipt.digest)]
+
+    def _is_usable(self, file: DeliveredFile) -> bool:
+        digest = self._digest(file)
+        return bool(digest) if self.takes_retouches else digest == file.receipt.digest
+
+    def _digest(self, file: DeliveredFile) -> str:
+        return self._records.digest(str(file.path), file.receipt)
 
     @cached_property
     def _written(self) -> dict[int, list[DeliveredFile]]:
