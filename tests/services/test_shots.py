@@ -268,7 +268,7 @@ def test_the_node_compares_only_when_asked_and_does_not_follow_a_changed_job_fil
     assert [shot.state for shot in client.check_shots("hall").shots] == ["up-to-date"]
     job_file(film, "hall", "van")
     (hall,) = client.check_shots().shots
-    assert (hall.state, hall.reason) == ("unchecked", "film.toml has changed since the last update")
+    assert (hall.state, hall.reason) == ("unchecked", "film.toml has changed since this shot was updated")
 
 
 def test_the_node_scans_a_changed_scene_as_somebody_elses(film, checks, monkeypatch):

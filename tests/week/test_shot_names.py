@@ -396,6 +396,23 @@ def test_some_typed_frames_in_a_new_version_folder_do_not_shorten_the_shot(film)
     assert (code, "only an older version has frames 1" in output, movie) == (1, True, None), output
 
 
+def test_a_shot_that_its_job_file_no_longer_has_leaves_the_film(film):
+    def films():
+        found = json.loads(succeed(film, "shots", "--json"))
+        return {row["name"]: row["film"] for row in found if row["destination"].startswith(f"{film.folder}/")}
+
+    file = job_file(film)
+    succeed(film, "submit", file, "--update")
+    edit(film, "hall")
+    succeed(film, "submit", file, "--update")
+    settle(film)
+
+    renamed = film.job_file([film.shots["hall"]]).replace('name = "hall"', 'name = "opening"')
+    succeed(film, "submit", film.save(".film.toml", renamed), "--update")
+
+    assert films() == {"van": "", "opening": str(file)}
+
+
 def test_shots_of_different_sizes_are_not_joined(film):
     text = job_file(film).read_text().replace("64x40", "32x20", 1)
     file = film.save(".film.toml", text)

@@ -7,7 +7,7 @@ import json
 import os
 import time
 from collections import defaultdict
-from collections.abc import Iterable, Sequence
+from collections.abc import Container, Iterable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import replace
 from itertools import chain
@@ -76,14 +76,21 @@ class ShotCheck:
             films = {film_order(history)[0] for history in histories if history.name == name}
             histories = [history for history in histories if film_order(history)[0] in films]
         entries: dict[ShotAddress, list[_Row]] = {}  # a job file may have several for one shot
-        for file, shots in self._with_changed_film(histories).items():
+        changed = self._with_changed_film(histories)
+        for file, shots in changed.items():
             of_film = defaultdict[ShotAddress, list[_Row]](list)
             for row in self._rows_of_changed_film(file, shots):
                 of_film[row[0].address].append(row)
             entries |= of_film
-        others = [shot for shot in histories if shot.address not in entries and not self._is_deleted(shot)]
+        removed = {shot.address for shots in changed.values() for shot in shots}.difference(entries)
+        others = [
+            shot
+            for shot in histories
+            if shot.address not in entries and not self._is_deleted(shot)
+            if shot.address not in removed or shot.has_files  # those of a renamed shot have the new name
+        ]
         found = self._together([*chain.from_iterable(entries.values()), *map(self._recorded_row, others)])
-        return self._statuses(row for row in found if name in ("", row[0].name))
+        return self._statuses((row for row in found if name in ("", row[0].name)), removed)
 
     # --- job files ------------------------------------------------------------------------------------
 
@@ -146,7 +153,7 @@ class ShotCheck:
         is_watched = any(
             request.origin and request.film and request.film.file == file for request in requests
         )
-        finding = ShotFinding(obstacle=f"{os.path.basename(file)} has changed since the last update")
+        finding = ShotFinding(obstacle=f"{os.path.basename(file)} has changed since this shot was updated")
         try:
             self._drives.wait_for([file])
             if missing := self._drives.missing_input(Path(file)):
@@ -210,8 +217,12 @@ class ShotCheck:
         placed = {id(job.scene): job for job in jobs}
         return [(shot, placed[id(job.scene)] if isinstance(job, PlannedJob) else job) for shot, job in rows]
 
-    def _statuses(self, rows: Iterable[_Row]) -> list[ShotStatus]:
-        found = [(shot, self._finding(job) if isinstance(job, PlannedJob) else job) for shot, job in rows]
+    def _statuses(self, rows: Iterable[_Row], removed: Container[ShotAddress] = ()) -> list[ShotStatus]:
+        """`removed` are the shots that their job files no longer have."""
+        found = []
+        for shot, job in rows:
+            finding = self._finding(job) if isinstance(job, PlannedJob) else job
+            found.append((shot, replace(finding, has_left_film=shot.address in removed)))
         return [status_of(*row) for row in sorted(found, key=lambda row: film_order(*row))]
 
     def _finding(self, job: PlannedJob) -> ShotFinding:

@@ -76,6 +76,11 @@ class ShotHistory:
         return bool(self.standing) or any(take.status for take in self.takes)
 
     @property
+    def has_files(self) -> bool:
+        """Whether any of its versions holds a file or is going to write one."""
+        return any(version.held or version.coming for version in self.versions)
+
+    @property
     def newest(self) -> Take | None:
         """The job or request that the shot's name stands for. If none is standing, it is the last that the farm has."""
         listed = [take for take in self.takes if take.status]

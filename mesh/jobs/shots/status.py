@@ -30,6 +30,8 @@ class ShotFinding:
     film: FilmPlace | None = None
     destination: str = ""
     """These two are as the job file has them now."""
+    has_left_film: bool = False
+    """Whether its job file was just planned, and no longer has an entry for it."""
     remark: str = ""
     """What else there is to say if the shot is up to date."""
 
@@ -39,7 +41,7 @@ def status_of(history: ShotHistory, finding: ShotFinding | None = None) -> ShotS
     finding = finding or ShotFinding()
     activity = activity_of(history)
     state, reason = _state(history, activity, finding)
-    film, current, place = finding.film or history.film, history.current, history.newest_job or history.newest
+    film, current, place = _film_of(history, finding), history.current, history.newest_job or history.newest
     is_active = activity is not None and state is activity.state
     return ShotStatus(
         shot=history.address.id,
@@ -55,6 +57,10 @@ def status_of(history: ShotHistory, finding: ShotFinding | None = None) -> ShotS
         destination=os.path.join(place.folder, place.stem) if place else finding.destination,
         versions=tuple(map(_version_status, _listed_versions(history))),
     )
+
+
+def _film_of(history: ShotHistory, finding: ShotFinding) -> FilmPlace | None:
+    return None if finding.has_left_film else finding.film or history.film
 
 
 def _state(history: ShotHistory, activity: Activity | None, finding: ShotFinding) -> tuple[ShotState, str]:
@@ -109,7 +115,7 @@ def _version_status(version: Version) -> VersionStatus:
 
 def film_order(history: ShotHistory, finding: ShotFinding | None = None) -> tuple[str, int, str, str]:
     """The sort key of all lists: the shots of a job file in its order, and the others by their scene's folder and their name."""
-    if film := (finding and finding.film) or history.film:
+    if film := _film_of(history, finding or ShotFinding()):
         return film.file, film.index, history.name, history.address.place
     recipe = history.newest_job.recipe if history.newest_job else None
     scene = recipe.scene_paths[0] if recipe and recipe.scene_paths else history.address.place
