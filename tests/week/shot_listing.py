@@ -98,7 +98,7 @@ def nothing_has_changed(before: dict[str, object], after: dict[str, object]) -> 
 def agrees_with_dry_run(row: dict, plan: dict | None) -> Iterator[str]:
     """See the table under "Checking" in docs/design/shots.md. Without a `plan`, the update would be refused."""
     state = row["state"]
-    if plan is None:
+    if plan is None or (plan["action"] == "none" and plan["reason"].startswith("rendered from")):
         is_right = state not in (UP_TO_DATE, STALE)
     elif plan["action"] == "none" and not plan["stays_stale"]:
         is_right = state == UP_TO_DATE

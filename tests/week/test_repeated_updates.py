@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import sys
 import time
@@ -188,6 +189,16 @@ def test_a_colleague_is_sent_to_the_machine_that_has_rendered_the_film(film, mon
         assert f"yard: rendered from {machine}, so update it there" in output
         assert not any(word in output.lower() for word in ("stale", "delete", "overwrite"))
         film.farm.clear()
+
+
+def test_a_colleagues_shot_is_not_called_stale(film):
+    submit(film, ["yard"], "--update")
+    settle(film)
+    file = film.folder / ".some.toml"
+
+    assert re.search(rf"unchecked +rendered from {DESK}", run(film, RACK, "shots", file)[1])
+    code, output = run(film, RACK, "encode", file, "-o", film.folder / "cut.mp4")
+    assert (code, f"rendered from {DESK}" in output, "--update" in output) == (1, True, False), output
 
 
 def test_a_colleague_adds_no_frames_to_a_shot_of_another_machine(film):

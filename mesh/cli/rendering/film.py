@@ -71,7 +71,10 @@ def _finished_shot(client: Client, row: ShotStatus, history: ShotHistory | None,
     """Raises ShotIncomplete."""
     if history is None or history.current is None:
         gaps = "this machine has not rendered it"
-        raise ShotIncomplete(name=row.name, gaps=gaps, remedy=f"Complete it with: {update}")
+        remedy = f"Complete it with: {update}"
+        if row.state is ShotState.UNCHECKED:  # an update would not render it either
+            remedy = f"It is unchecked: {row.reason}."
+        raise ShotIncomplete(name=row.name, gaps=gaps, remedy=remedy)
     shot = whole_shot(client, history, stated=frames_in(row.frames))
     shot.takes_retouches = row.state is ShotState.UP_TO_DATE
     shot.check_complete(is_finished=True)

@@ -34,6 +34,7 @@ from mesh.jobs.spec.options import FIELDS
 from mesh.jobs.submission import wanted
 from mesh.model.shots import ShotStatus
 from mesh.model.status import JobStatus
+from mesh.model.words import listed
 
 _Row = tuple[ShotHistory, PlannedJob | ShotFinding]
 """A shot with its planned update, or with the reason why it has none."""
@@ -235,6 +236,8 @@ class ShotCheck:
         if update.missing_drive:
             details = (f"Mount the drive at {update.missing_drive}.",)
             found = ShotFinding(obstacle=_ABSENT, details=details, is_unreachable=True)
+        elif update.rendered_on and not job.has_work:
+            found = ShotFinding(obstacle=f"rendered from {listed(update.rendered_on)}, so check it there")
         elif prepared and prepared.lacking and not (update.waits_for or update.waits_on_farm):
             found = _refusal(self._drives.behind(prepared.lacking[0]) or prepared.lacking[0])
         return replace(found, frames=job.scene.frames, film=job.spec.film, destination=destination)
