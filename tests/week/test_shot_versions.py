@@ -8,10 +8,11 @@ from contextlib import closing
 
 import pytest
 
+from mesh.model.status import JobState
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
 from tests.week.film_rules import settle
-from tests.week.film_steps import edit
+from tests.week.film_steps import edit, submit
 from tests.week.model import DESK
 from tests.week.routes import NEXT_MONTH
 from tests.week.shot_listing import listed_shots
@@ -78,3 +79,26 @@ def test_the_reason_of_a_stale_shot_does_not_propose_to_remove_its_controls(film
 
     assert row["state"] == "stale"
     assert "--start-at" not in row["reason"]
+
+
+@pytest.mark.parametrize("changes", [1, 2])
+def test_reverting_paused_changes_returns_to_the_last_version_folder(film, changes):
+    flags = ("--update", "--new-version")
+    scene = film.folder / "van.txt"
+    original = scene.read_text()
+    assert submit(film, ["van"], *flags)[0] == 0
+    (rendered,) = rows(film, "van")
+    for _ in range(changes):
+        edit(film, "van")
+        assert submit(film, ["van"], *flags, "--deliver", "--paused")[0] == 0
+    film.save("van.txt", original)
+
+    for _ in range(2):
+        code, output = submit(film, ["van"], *flags)
+        assert (code, "van: up to date" in output) == (0, True), output
+
+    assert [job.state for job in rows(film, "van") if job.job != rendered.job] == [
+        JobState.CANCELLED
+    ] * changes
+    (row,) = (row for row in listed_shots(film, "van") if row["destination"].startswith(f"{film.folder}/"))
+    assert (row["state"], row["version"], "v001" in row["destination"]) == ("up-to-date", 1, True)

@@ -301,6 +301,8 @@ class Planner:
             return job
         if not _needs_new_version(job):
             return _in_last_version(job, scene)
+        if reverted := self._reverted(scene, version, job, updater):
+            return reverted
         whole = updater.update(self._placed(scene))
         assert job.update is not None and whole.update is not None
         left = whole.update.left
@@ -311,6 +313,24 @@ class Planner:
                 ),
             )
         return replace(whole, update=replace(whole.update, reason=job.update.reason, left=left))
+
+    def _reverted(
+        self, scene: InspectedScene, version: str, last: PlannedJob, updater: Updater
+    ) -> PlannedJob | None:
+        """The shot in an earlier version folder that is current again, if the later ones have only jobs that never began.
+
+        `last` is the update of the shot in `version`. Those jobs are cancelled, or the shot's name would stand for them.
+        """
+        cancelled: tuple[str, ...] = ()
+        while unstarted := updater.unstarted_jobs(last):
+            cancelled += unstarted
+            if not (version := self._last_version(scene, updater, before=version)):
+                break
+            last = updater.update(self._placed(scene, version))
+            if last.update and not _needs_new_version(last):
+                update = replace(last.update, superseded=(*last.update.superseded, *cancelled))
+                return _in_last_version(replace(last, update=update), scene)
+        return None
 
     def _placed(self, scene: InspectedScene, version: str = "") -> PlannedJob:
         job = self._place(scene, version)
@@ -333,10 +353,11 @@ class Planner:
                 return True
         return False
 
-    def _last_version(self, scene: InspectedScene, updater: Updater) -> str:
-        """The newest version folder that has the shot, if any."""
+    def _last_version(self, scene: InspectedScene, updater: Updater, before: str = "") -> str:
+        """The newest version folder that has the shot, if any. With `before`, only the folders that precede that one count."""
         output = self._output(scene)
-        for version in existing_versions(output):
+        versions = existing_versions(output)
+        for version in versions[versions.index(before) + 1 :] if before in versions else versions:
             if updater.has_shot(scene.name, self._pattern(scene, in_version(output, version)), scene.frames):
                 return version
         return ""

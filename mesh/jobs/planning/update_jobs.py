@@ -45,7 +45,7 @@ class RenderChoice:
         if older.is_request or older.successor or shot.why_stale(older.job):
             return not extra or self._was_shortened(work, older)
         # A job that is rendering the right scene would lose the frames that it is working on.
-        is_cut = bool(extra) and _is_idle(older) and self._was_shortened(work, older)
+        is_cut = bool(extra) and is_idle(older) and self._was_shortened(work, older)
         return is_cut and not extra <= self._jobs.rendered(older)
 
     def _was_shortened(self, work: ShotWork, older: JobStatus) -> bool:
@@ -117,10 +117,10 @@ class RenderChoice:
         work.source = next(whole, None)
 
 
-def _is_idle(job: JobStatus) -> bool:
+def is_idle(job: JobStatus) -> bool:
     return job.state is JobState.PAUSED and not job.usage
 
 
 def _once_cancelled(job: JobStatus) -> JobStatus:
     """An idle job renders nothing before the update cancels it. Any other may still finish each of its frames."""
-    return replace(job, state=JobState.CANCELLED) if _is_idle(job) else job
+    return replace(job, state=JobState.CANCELLED) if is_idle(job) else job

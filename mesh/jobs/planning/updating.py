@@ -23,7 +23,7 @@ from mesh.jobs.planning.plan import PlannedJob, ShotUpdate
 from mesh.jobs.planning.shot_recipes import shot_recipe
 from mesh.jobs.planning.shot_requests import within_its_shot
 from mesh.jobs.planning.update_files import FileSurvey
-from mesh.jobs.planning.update_jobs import RenderChoice
+from mesh.jobs.planning.update_jobs import RenderChoice, is_idle
 from mesh.jobs.planning.update_parts import PartChoice
 from mesh.jobs.planning.update_work import ShotWork
 from mesh.jobs.results.outputs import OutputPattern
@@ -98,6 +98,24 @@ class Updater:
         # The first and the last frame are enough, because the comparison of the shot recognises the others.
         self._files.find_copies(name, pattern, [*frames[:1], *frames[1:][-1:]])
         return bool(self._records.written_by(folder, name))
+
+    def unstarted_jobs(self, job: PlannedJob) -> tuple[str, ...]:
+        """The jobs that an update cancels, if they have rendered nothing and the shot has nothing else in their folder."""
+        assert job.update is not None
+        folder = real_path(job.pattern.folder)
+        takes = [
+            take
+            for take in self._loader.at(job.name, folder, job.pattern.stem).standing
+            if take.folder == folder
+        ]
+        is_unstarted = all(
+            take.id in job.update.superseded
+            and take.status
+            and is_idle(take.status)
+            and not take.status.frames_done
+            for take in takes
+        )
+        return tuple(take.id for take in takes) if is_unstarted else ()
 
     def has_scene(self, job: PlannedJob, *, finds_copies: bool) -> bool:
         """See `Namesakes.has_scene`."""
