@@ -130,6 +130,10 @@ WEEKS = {
         submit_with_masks(frames=(2, 3))
         resume(job=1)""",
     "trial_frame": "try_one_frame()",
+    "comp_of_a_frame_that_a_paused_job_has_ceded": """
+        submit(frames=(1, 2), paused=True)
+        submit(frames=(1,), existing="overwrite", edited=True)
+        submit_comp(job=1)""",
     "watched_file_saved_without_a_new_job": """
         submit(route="watched folder", existing="overwrite")
         save_job_file_again(existing="")""",

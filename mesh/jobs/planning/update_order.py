@@ -14,6 +14,7 @@ from graphlib import CycleError, TopologicalSorter
 from itertools import chain
 from pathlib import Path
 
+from mesh.api.bodies.delivery import DeliveryDetail
 from mesh.api.bodies.plans import NoteKind
 from mesh.api.client import ApiClient
 from mesh.errors import ExitCode, MeshError, Mistakes
@@ -29,9 +30,9 @@ from mesh.jobs.results.freshness import frame_files
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.shots.facts import frames_in
 from mesh.jobs.submission import wanted
 from mesh.model.delivery import UNDER_WAY
-from mesh.model.frames import parse_frames
 from mesh.model.status import JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.system.real_paths import ignores_case, real_path
@@ -141,8 +142,10 @@ def in_update_order(
 ) -> list[PlannedJob]:
     """Return the jobs, each after those whose files it reads. Adds ReadEachOther, and the errors for files that no job writes."""
     outputs = _Outputs(records)
-    for status, pattern in _being_written(jobs, farm, client) if client else ():
-        outputs.add(status, pattern, parse_frames(status.frames))
+    for status, detail in _being_written(jobs, farm, client) if client else ():
+        ceded = set(frames_in(detail.ceded))  # a newer job has taken over their files
+        frames = [frame for frame in frames_in(status.frames) if frame not in ceded]
+        outputs.add(status, delivered_pattern(detail), frames)
     for job in jobs:
         if job.is_written:
             outputs.add(job, job.pattern, job.scene.frames)
@@ -184,7 +187,7 @@ def _is_comp(job: PlannedJob, writers: Iterable[_Writer], records: Records) -> b
 
 def _being_written(
     jobs: Sequence[PlannedJob], farm: Mapping[str, JobStatus], client: ApiClient
-) -> Iterator[tuple[JobStatus, OutputPattern]]:
+) -> Iterator[tuple[JobStatus, DeliveryDetail]]:
     """The other jobs of this machine that are still writing their files, on the drives that the shots read."""
     places = set(chain.from_iterable(map(_places_read, jobs)))
     updates = [job.update for job in jobs if job.update]
@@ -203,7 +206,7 @@ def _being_written(
             and status.verdict is not Verdict.REPLACED
             and (detail := client.delivery(status.job)).destination
         ):
-            yield status, delivered_pattern(detail)
+            yield status, detail
 
 
 def _places_read(job: PlannedJob) -> Iterator[str]:
