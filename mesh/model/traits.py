@@ -29,6 +29,11 @@ FRAME_IN_MEMORY = 1 << 30
 are 15 GB."""
 
 
+def ending_of(file: str) -> str:
+    """What follows the frame's number in the delivered name of one of `Picture.files`. A digit must not join that number."""
+    return f".{file[1:]}" if file[1:2].isdecimal() else file[1:]
+
+
 @dataclass(frozen=True, slots=True)
 class Picture(Extensible):
     """What becomes of each frame. Its results are planes of pixels, or files as the renderer wrote them."""

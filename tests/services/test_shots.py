@@ -9,10 +9,12 @@ import threading
 import time
 import zlib
 from contextlib import closing
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
+from mesh.engines.command.session import CommandSession
 from mesh.jobs.planning import probing
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.shots.loading import ShotLoader
@@ -24,6 +26,7 @@ from tests.week.farm import virtual_farm
 from tests.week.film import Film, Shot
 from tests.week.film_steps import run
 from tests.week.model import DESK, RACK
+from tests.week.passes_engine import WithPasses
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
 
@@ -317,3 +320,30 @@ def test_the_node_lists_a_deleted_project_only_until_a_check_has_missed_it(film,
 
     submit_project()
     assert [shot.name for shot in client.shots().shots] == ["hall"]
+
+
+@pytest.mark.parametrize(("ending", "written"), [(".left.png",) * 2, ("-left.png",) * 2, ("1.png", ".1.png")])
+def test_a_shot_holds_its_files_whatever_follows_the_frame_number(film, monkeypatch, ending, written):
+    """The suffix of a view in Blender can be any text."""
+    plan, render = WithPasses.plan, CommandSession.render
+
+    def planned(engine, wish):
+        found = plan(engine, wish)
+        return replace(found, picture=replace(found.picture, files=(f"*{ending}",)))
+
+    def rendered(session, unit, control):
+        done = render(session, unit, control)
+        return replace(
+            done, files=tuple(replace(file, name=file.name.replace(".png", ending)) for file in done.files)
+        )
+
+    monkeypatch.setattr(WithPasses, "plan", planned)
+    monkeypatch.setattr(CommandSession, "render", rendered)
+    succeed(film, "submit", film.save("film.toml", film.job_file([film.shots["hall"]]).replace(".png", "")))
+    delete_jobs(film)
+    (shot,) = shots(film).values()
+    assert (shot["state"], [version["held"] for version in shot["versions"]]) == ("up-to-date", ["1-2"])
+    succeed(film, "collect", shot["name"], "-o", film.folder / "copy")
+    assert sorted(file.name for file in (film.folder / "copy").iterdir()) == [
+        f"hall.000{frame}{written}" for frame in (1, 2)
+    ]

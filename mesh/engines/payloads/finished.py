@@ -22,6 +22,7 @@ from mesh.engines.payloads.complete import is_complete
 from mesh.engines.protocol import MOST_FILES, Existing
 from mesh.errors import MeshError
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.traits import ending_of
 from mesh.system import files as system_files
 from mesh.system import paths
 from mesh.system.staging import publish_file
@@ -221,7 +222,7 @@ def copy_bytes(source: BinaryIO, target: BinaryIO, size: int) -> None:
 def harmless_name(name: str, promised: Sequence[str]) -> str:
     """Any member may have chosen the name. It does not run into the frame's number, where it would be another frame's; and what is
     neither a picture, a note nor of a kind that the job promised gets an ending by which nothing runs it."""
-    name = re.sub(r"^\*(?=\d)", "*.", name)
+    name = f"*{ending_of(name)}" if name.startswith("*") else name
     ending = PurePosixPath(name).suffix
     known = ending in _NOTES or any(PurePosixPath(one).suffix == ending for one in promised)
     return name if (ending and known) or _PICTURE.fullmatch(ending) else f"{name}.data"

@@ -10,6 +10,7 @@ from mesh.jobs.planning.plan import Continued, PlannedJob
 from mesh.jobs.results.receipts import real_file
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.status import JobStatus
+from mesh.model.traits import ending_of
 from mesh.system.real_paths import real_path
 
 NEEDED = (State.MISSING, State.STALE)
@@ -112,7 +113,7 @@ class ShotWork:
         """The retouched files that belong in a movie or a package. Each view of a scene has its own movie."""
         job, pattern = self.job, self.job.pattern
         view = next((index for index, movie in enumerate(job.movies) if movie.output == output), 0)
-        endings = [file[1:] for file in job.scene.files[view : view + 1]]
+        endings = [ending_of(file) for file in job.scene.files[view : view + 1]]
         endings = endings or ([".png"] if ".png" in pattern.endings else list(pattern.endings))
         return [
             file

@@ -34,7 +34,7 @@ from mesh.model.ids import Digest
 from mesh.model.look import Look, Remark
 from mesh.model.problems.actions import job_command
 from mesh.model.status import ENDED, JobStatus, MeshStatus
-from mesh.model.traits import Picture
+from mesh.model.traits import Picture, ending_of
 from mesh.system import files as system_files
 from mesh.system.busy import why_in_use
 from mesh.system.staging import publish_file, staging_folder
@@ -165,7 +165,7 @@ class Collector:
     @property
     def shown_pattern(self) -> str:
         """With the extensions of the files that the renderer writes, which are unknown while a job waits for its scene."""
-        own = tuple(file[1:] for file in self._picture.files) if self._picture else ()
+        own = tuple(map(ending_of, self._picture.files)) if self._picture else ()
         return str(replace(self.pattern, endings=own or self.pattern.endings))
 
     @property

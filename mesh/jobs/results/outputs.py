@@ -20,7 +20,7 @@ from mesh.engines.payloads.complete import is_complete
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, marked
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.traits import FRAME_IN_MEMORY
+from mesh.model.traits import FRAME_IN_MEMORY, ending_of
 from mesh.model.words import listed
 from mesh.system import files as system_files
 from mesh.system import paths, resources
@@ -204,7 +204,7 @@ def parse_output(
     if reason := paths.problem(path.anchor, "/".join(path.parts[bool(path.anchor) :])):
         raise BadOutput(text=text, reason=reason)
     ending = path.suffix.lower()
-    own = tuple(file[1:] for file in finished)
+    own = tuple(map(ending_of, finished))
     if own and formats:
         raise FormatHasNoEffect(endings=" and ".join(own), hint=_OWN_FORMATS)
     chosen = own or tuple(f".{form.value}" for form in formats or Format)

@@ -15,13 +15,15 @@ from pathlib import Path
 
 from mesh.config.paths import Paths
 from mesh.jobs.results.claims import ClaimRecord, NameClaim, local_record
-from mesh.jobs.results.outputs import file_name, name_key
+from mesh.jobs.results.outputs import OutputPattern, file_name, name_key
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.model.kinds import Kind
 from mesh.model.status import JobStatus
+from mesh.model.traits import ending_of
 
+_USUAL_ENDING = re.compile(r"(_[^./]*)?\.[^./]+")
 _ENDINGS = re.compile(r"\.?\{[^{}]*\}$|\.\w*[A-Za-z]\w*$")
 """What follows the stem in `JobStatus.destination`."""
 _RENDERS = (Kind.RENDER, Kind.STILL)
@@ -189,7 +191,7 @@ class ShotLoader:
         frames = own or {name: receipt.frame for name, receipt in written.items()}  # it was replaced
         if not frames:
             return None
-        stated = tuple(name_key(file[1:]) for file in recipe.scan.get("files", ()))
+        stated = tuple(name_key(ending_of(file)) for file in recipe.scan.get("files", ()))
         patterns: dict[str, dict[str, None]] = defaultdict(dict)
         lowest = min(frames.values(), key=abs)  # only a short number shows the padding
         for name in sorted(name for name, frame in frames.items() if frame == lowest):
@@ -214,15 +216,23 @@ class ShotLoader:
 
     def _read_files(self, folder: str, stem: str) -> list[WrittenFile]:
         fixed = re.split("#+", name_key(stem))
-        is_frame = re.compile(r"-?\d+".join(map(re.escape, fixed)) + r"(_[^./]*)?\.[^./]+").fullmatch
+        numbered = re.compile(r"-?\d+".join(map(re.escape, fixed))).match
         names = self._names_in(folder)
         start = bisect_left(names, fixed[0])
         files = []
-        for name in filter(is_frame, takewhile(lambda name: name.startswith(fixed[0]), names[start:])):
-            if found := self._receipts.last_writers(folder, name):
+        for name in takewhile(lambda name: name.startswith(fixed[0]), names[start:]):
+            if (prefix := numbered(name)) and (found := self._receipts.last_writers(folder, name)):
                 receipt, replaced = found
-                files.append(WrittenFile(receipt.frame, folder, name, receipt.job, receipt.unix_ms, replaced))
+                if _USUAL_ENDING.fullmatch(name, prefix.end()) or self._states(receipt.job, stem, name):
+                    file = WrittenFile(receipt.frame, folder, name, receipt.job, receipt.unix_ms, replaced)
+                    files.append(file)
         return files
+
+    def _states(self, job: str, stem: str, name: str) -> bool:
+        """Whether a job's scan has announced this file for every frame. A view's suffix can be any text."""
+        recipe = self._records.recipe(job)
+        endings = tuple(ending_of(file) for file in recipe.scan.get("files", ())) if recipe else ()
+        return bool(endings) and OutputPattern(Path(), stem, endings).frame_of(name) is not None
 
 
 def history_of_request(request: JobStatus, others: Iterable[JobStatus]) -> ShotHistory:

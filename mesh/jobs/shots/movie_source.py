@@ -29,7 +29,7 @@ from mesh.model.frames import frames_in_words
 from mesh.model.ids import Digest
 from mesh.model.look import Look
 from mesh.model.status import JobState
-from mesh.model.traits import Picture
+from mesh.model.traits import Picture, ending_of
 from mesh.scenes.pack import SceneFile as LocalFile
 
 _NO_LOOK = Look()
@@ -165,7 +165,7 @@ def scene_of_job(detail: JobDetail, plan: JobPlan, read_blob: Callable[[Digest],
 def picture_ending(shot: WholeShot) -> str:
     """Of the file that a movie shows. A PNG of the built-in renderer has the shot's look, so it is preferred."""
     if shot.renderer_files:
-        return shot.renderer_files[0][1:]
+        return ending_of(shot.renderer_files[0])
     endings = shot.newest.endings
     return ".exr" if endings == (".exr",) or (shot.needs_light and ".exr" in endings) else ".png"
 
@@ -196,7 +196,7 @@ def _fetch(
     client: ApiClient, shot: WholeShot, job: Take, frames: Sequence[int], work: Path
 ) -> dict[int, Path]:
     ending = picture_ending(shot)
-    endings = tuple(file[1:] for file in shot.renderer_files) or (ending,)
+    endings = tuple(map(ending_of, shot.renderer_files)) or (ending,)
     pattern = OutputPattern(work / job.id, "frame.####", endings)
     pattern.folder.mkdir()
     destination = client.delivery(job.id).destination

@@ -26,6 +26,7 @@ from mesh.jobs.results.receipts import FileReceipt, Receipts
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import Digest, JobId
 from mesh.model.manifest import Manifest
+from mesh.model.traits import ending_of
 from mesh.model.units import Unit
 from mesh.node.runtime import Node
 from mesh.node.storage.volumes.mounts import resolve_inside
@@ -126,7 +127,7 @@ def write_frame(frame: DirectFrame, mount: str, store: BlockStore, scratch: Path
         names = {file: file.relative_to(staging).as_posix() for file in staged}
         targets = {file: resolve_inside(folder, relative) for file, relative in names.items()}
         digests = {relative: _sync_and_hash(file) for file, relative in names.items()}
-        pattern = OutputPattern(folder, frame.stem, tuple(file[1:] for file in frame.promised))
+        pattern = OutputPattern(folder, frame.stem, tuple(map(ending_of, frame.promised)))
         with (
             suppress(FileExistsError, FileTaken),
             Owners(None).writing(frame.job.hex(), pattern, frame.frame, extra_files([payload])),
