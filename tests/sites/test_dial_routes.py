@@ -57,6 +57,18 @@ def test_who_needs_relays_expects_only_neighbours_to_dial_it(
     assert far.can_dial_us == can_dial_us
 
 
+@pytest.mark.parametrize(("site", "relays"), [("paris", (node(1), node(2))), ("home", (node(1),))])
+def test_a_node_is_reached_through_its_relays_and_from_another_site_through_ours_too(site, relays):
+    bench = lab(start=True)
+    bench.tell(UpdateMeta(Meta(site="home", via=(handle_of(node(2)),))))
+    bench.until(2.0)
+    for relay in (1, 2):
+        bench.hear(record_of(relay, meta=Meta(site="cloud")))
+    bench.hear(record_of(3, meta=Meta(site=site, via=(handle_of(node(1)),))))
+
+    assert routing_of(bench.machine, AddressTracker(node(0))).to(node(3)).relays == relays
+
+
 @pytest.mark.parametrize(
     ("others", "is_decisive"),
     [

@@ -16,7 +16,7 @@ _FITNESS = "tests/sites/test_fitness.py"
 _PACE = "tests/net/test_rate_limit.py"
 _PROXY = "tests/net/test_proxy.py"
 _BOUND = "tests/sched/test_constraints.py -k one_site"
-_ROUTERS = "tests/sim/test_whole.py -k behind-routers"
+_DIALLING = "tests/sites/test_dial_routes.py"
 _TRAFFIC = "tests/node/test_transport.py"
 
 MUTANTS = (
@@ -292,14 +292,14 @@ MUTANTS = (
         _REACH,
     ),
     Mutant(
-        "the-walled-in-wait-for-ever", "sites/reachability", "|= self.seems_outside(by)", "= False", _ROUTERS
+        "the-walled-in-wait-for-ever", "sites/reachability", "|= self.seems_outside(by)", "= False", _REACH
     ),
     Mutant("relays-out-of-reach", "sites/reachability", " or node in self._away or ", " or ", _REACH),
     Mutant("any-neighbour-is-a-gateway", "sites/reachability", "(peer.gets_out or ", "(True or ", _REACH),
     Mutant(
-        "relays-of-others-unused", "node/network/routing", "= self._nodes(member.meta.via)", "= ()", _ROUTERS
+        "relays-of-others-unused", "node/network/routing", "= self._nodes(member.meta.via)", "= ()", _DIALLING
     ),
-    Mutant("own-relays-unused", "node/network/routing", " if relay not in relays)", " if False)", _ROUTERS),
+    Mutant("own-relays-unused", "node/network/routing", " if relay not in relays)", " if False)", _DIALLING),
     Mutant("as-fit-behind-a-router", "sites/fitness", "OPEN * is_open + ", "", _FITNESS),
     Mutant("fitness-wavers", "sites/fitness", ">= STEP", ">= 1", _FITNESS),
     Mutant("the-whole-rate-for-each", "net/links/rate_limit", "max(1, self._sharers())", "1", _PACE),
