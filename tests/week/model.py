@@ -116,8 +116,8 @@ class Job:
     failed: set[int] = field(default_factory=set)
     states_whole_shot: bool = False
     """Whether its frames come from a job file. Typed frames do not shorten a shot."""
-    last_claim: int = 0
-    """The last step in which it claimed names. A job that takes its files back is its shot's newest again."""
+    last_claims: dict[str, int] = field(default_factory=dict)
+    """The last step in which it claimed names, by pattern. A job that takes its files back is its shot's newest again."""
     has_written: bool = False
     gave_back: dict[str, Job | None] = field(default_factory=dict)
     """The files that it has returned to their previous owners."""
@@ -287,7 +287,7 @@ class Model:
     def _claim(self, job: Job, pattern: str, frames: Iterable[int]) -> None:
         for frame in frames:
             self._claims.setdefault(path_of(pattern, frame), []).append(job)
-            job.last_claim = self.take
+            job.last_claims[pattern] = self.take
 
     def _give_back(self, job: Job) -> None:
         """A job that has ended without writing anything owns no file."""

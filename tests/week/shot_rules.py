@@ -46,7 +46,8 @@ def check_shots(studio: Studio) -> None:
             violations += _frames_were_asked_for(studio, row, address, jobs)
             violations += _agrees_with_update(studio, row, jobs)
     for address, jobs in shots.items():
-        if address not in listed and _is_plain(jobs) and not jobs[-1].deleted:
+        is_gone = jobs[-1].deleted or _was_removed_without_files(studio, address, jobs)
+        if address not in listed and _is_plain(jobs) and not is_gone:
             violations.append(f"the shot of {jobs[-1]} is not listed")
     if violations:
         raise Violation("\n".join((*violations, *map(json.dumps, rows))))
@@ -76,6 +77,14 @@ def _is_plain(jobs: Sequence[Job]) -> bool:
         job.machine == DESK and job.request.mode != DETACH and job.output.pattern == job.request.pattern
         for job in jobs
     )
+
+
+def _was_removed_without_files(studio: Studio, address: Address, jobs: Sequence[Job]) -> bool:
+    """Whether its job file no longer has it, and none of its jobs has a file or is going to write one."""
+    in_files = {_address(entry) for entries in studio.job_files.values() for entry in entries}
+    model = studio.model
+    has_files = any(model.owned(job, job.output.written) or model.is_under_way(job) for job in jobs)
+    return any(job.states_whole_shot for job in jobs) and address not in in_files and not has_files
 
 
 def _is_clean(model: Model, job: Job, frame: int, content: Stamp | None) -> bool:
@@ -147,7 +156,7 @@ def _activity_is_true(model: Model, row: dict, jobs: Sequence[Job]) -> Iterator[
 
 def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Sequence[Job]) -> Iterator[str]:
     """A job file states all frames of a shot, and typed frames are added to them. A changed job file is followed."""
-    jobs = sorted(jobs, key=lambda job: job.last_claim)
+    jobs = sorted(jobs, key=lambda job: job.last_claims.get(job.output.pattern, 0))
     frames, last = frames_of(row["frames"]), jobs[-1]
     in_file = (one for one in studio.job_files.get(row["film"], ()) if _address(one) == address)
     if not _is_plain(jobs) or any(frames == set(request.frames) for request in in_file):
