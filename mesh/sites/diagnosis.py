@@ -25,6 +25,7 @@ class FailureCause(IntEnum):
     OTHER_SUBNET = auto()
     NOT_LISTENING = auto()
     PACKET_SIZE = auto()
+    FROZEN = auto()
     UNKNOWN_NAME = auto()
     PROXY = auto()
     OTHER_PROGRAM = auto()
@@ -47,16 +48,16 @@ _PROXY_SETTINGS = (
 )
 _TEXTS: dict[FailureCause, _Text] = {
     FailureCause.FIREWALL: _Text(
-        "Its beacons arrive from {host}, so it is running, but connections to it get no answer.",
+        "Beacons arrive from {host}, so the node there is running, but connections to it get no answer.",
         "Allow incoming TCP and UDP port {port} in that machine's firewall. On Windows, also set its network to "
         "Private instead of Public.",
     ),
     FailureCause.OTHER_SUBNET: _Text(
-        "Its beacons arrive from {host}, so it is running, but {here} has no address in that subnet.",
+        "Beacons arrive from {host}, so the node there is running, but {here} has no address in that subnet.",
         "Give both machines addresses in the same subnet.",
     ),
     FailureCause.NOT_LISTENING: _Text(
-        "Its beacons arrive from {host}, so it is running, but it refuses connections there.",
+        "Beacons arrive from {host}, so the node there is running, but it refuses connections.",
         "Start that node without `--listen` and `--loopback`, or allow TCP port {port} in that machine's firewall.",
     ),
     FailureCause.PACKET_SIZE: _Text(
@@ -64,6 +65,11 @@ _TEXTS: dict[FailureCause, _Text] = {
         "are probably being dropped.",
         "Lower the MTU of the network interface of {here}, for example to 1280, or turn on MSS clamping in the "
         "router. If that does not help, the program on that port is frozen or is not a node.",
+    ),
+    FailureCause.FROZEN: _Text(
+        "{where} still accepts connections, but the node there no longer responds, so it is probably frozen.",
+        "Restart that machine, or end its node's process and start it again with `mesh join`. If `mesh status` works "
+        "there, the network drops larger packets: lower the MTU of the network interface of {here}, for example to 1280.",
     ),
     FailureCause.UNKNOWN_NAME: _Text(
         "The name {host} cannot be resolved.",
@@ -134,6 +140,11 @@ class Diagnosis:
         return self.cause <= FailureCause.PACKET_SIZE
 
     @property
+    def is_switched_on(self) -> bool:
+        """Whether there is evidence that the peer's node has been started, even if it is frozen."""
+        return self.cause <= FailureCause.FROZEN
+
+    @property
     def is_switched_off(self) -> bool:
         """Whether a machine or a node that has been switched off on this network explains it best."""
         return self.cause is FailureCause.SILENT or (
@@ -193,8 +204,15 @@ def _cause(candidate: AddressCandidate, now: float) -> FailureCause:
             return FailureCause.FIREWALL if is_near else FailureCause.OTHER_SUBNET
         if outcome is DialOutcome.REFUSED:
             return FailureCause.NOT_LISTENING
+    elif outcome is DialOutcome.STALLED and _has_carried_a_handshake(candidate, is_near=is_near):
+        return FailureCause.FROZEN  # the kernel accepts connections for a process that no longer runs
     if outcome in _PLAIN_CAUSES:
         return _PLAIN_CAUSES[outcome]
     if is_near and outcome is DialOutcome.NO_ANSWER:
         return FailureCause.SILENT
     return FailureCause.NOT_FORWARDED if scope is Scope.PUBLIC else FailureCause.OTHER_NETWORK
+
+
+def _has_carried_a_handshake(candidate: AddressCandidate, *, is_near: bool) -> bool:
+    """Whether large packets are known to pass. A success from before a restart may have taken other routers."""
+    return candidate.last_success > -math.inf or (is_near and candidate.is_proven)

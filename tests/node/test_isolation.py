@@ -67,7 +67,7 @@ def test_the_warning_names_a_clearer_cause_as_soon_as_there_is_one():
     assert searching.look([], False, GRACE_SECONDS)
     found.append(Diagnosis(FailureCause.FIREWALL, MET))
     assert searching.look([], False, GRACE_SECONDS + 1)
-    assert "Its beacons arrive from 192.0.2.5" in searching.problem.message
+    assert "Beacons arrive from 192.0.2.5" in searching.problem.message
     assert not searching.look([], False, GRACE_SECONDS + 2)
     # and withdraws it when the machine is switched off
     found.append(Diagnosis(FailureCause.SILENT, MET))

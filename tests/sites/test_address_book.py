@@ -235,6 +235,27 @@ def test_the_advice_follows_from_how_far_the_attempt_came(address, outcome, is_h
     )
 
 
+@pytest.mark.parametrize(
+    ("address", "is_heard", "cause"),
+    [
+        (WIFI, False, FailureCause.FROZEN),
+        (PUBLIC, False, FailureCause.FROZEN),
+        (WIFI, True, FailureCause.PACKET_SIZE),
+    ],
+)
+def test_a_handshake_that_stalls_where_one_has_worked_means_a_frozen_node_unless_its_beacons_arrive(
+    address, is_heard, cause
+):
+    book = new_book()
+    book.heard(ANN, address, 0.0)
+    book.record(ANN, address, DialOutcome.CONNECTED, 0.0)
+    book.record(ANN, address, DialOutcome.STALLED, 1.0)
+    if is_heard:
+        book.heard(ANN, address, 2.0)
+    diagnosis = diagnose(book.candidates(ANN), 3.0)
+    assert (diagnosis.cause, diagnosis.is_switched_on, diagnosis.is_running) == (cause, True, is_heard)
+
+
 def test_a_neighbour_that_is_off_is_not_blamed_on_its_forwarded_port():
     book = new_book()
     book.add(ANN, PUBLIC, AddressSource.OBSERVED)

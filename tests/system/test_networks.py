@@ -198,7 +198,7 @@ def test_a_firewall_is_named_and_one_that_lets_answers_to_beacons_in_is_no_obsta
     pair.machines["ann"].ip("address", "flush", "dev", "eth0")
     pair.machines["ann"].ip("address", "add", "192.168.1.60/24", "broadcast", "+", "dev", "eth0")
     with pair.start("ann") as client:
-        wait_for(client, lambda status: "Its beacons arrive from 192.168.1.2" in status.alone)
+        wait_for(client, lambda status: "Beacons arrive from 192.168.1.2" in status.alone)
         (result,) = [result for result in client.doctor().results if result.machine == "bob"]
         assert "firewall" in result.fix and "power" not in result.fix
 
