@@ -11,6 +11,7 @@ from mesh.model.problems.actions import JobRef
 from mesh.model.words import duration, listed, percent
 from mesh.node.status.time_left import fraction_done, time_left
 from mesh.sched.view_types import JobView
+from mesh.sites.diagnosis import Diagnosis
 
 MAX_NAMED = 2
 """The number of jobs or nodes that a message lists by name."""
@@ -63,6 +64,8 @@ class JobContext:
     """Returns the new identity of each machine that was probably reinstalled, by its old one."""
     stays_drained: Callable[[NodeId], bool] = lambda _node: False
     """Returns whether a machine that is off will be drained when it is back."""
+    diagnosis: Callable[[NodeId], Diagnosis | None] = lambda _node: None
+    """Returns why a machine that is missed does not answer, as the machine's own problem reports it."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(
@@ -79,6 +82,11 @@ class JobContext:
     def members(self, nodes: Iterable[NodeId]) -> list[str]:
         """The names of those nodes that have not been removed."""
         return [self.node_name(node) for node in nodes if not self.removed(node)]
+
+    def clearest_diagnosis(self, nodes: Iterable[NodeId]) -> tuple[NodeId, Diagnosis] | None:
+        """Return the machine for whose silence there is the best evidence."""
+        found = ((node, diagnosis) for node in nodes if (diagnosis := self.diagnosis(node)))
+        return min(found, key=lambda pair: (pair[1].cause, self.node_name(pair[0])), default=None)
 
     def subject(self, nodes: Sequence[NodeId]) -> str:
         """Name a few machines, or count many."""

@@ -14,6 +14,7 @@ from mesh.model.words import listed, plural
 from mesh.node.status.fixes import Fixes, missing_needs
 from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_context import JobContext
+from mesh.node.status.network_problems import reaching_advice
 from mesh.node.status.obstacles import gigabytes, no_chosen_card, obstacle_words
 from mesh.sched.eligibility import NodeGroup
 from mesh.sched.view_types import JobView, Obstacle
@@ -65,13 +66,16 @@ def job_machines(
 
 
 def with_unreachable(machines: JobMachines, nodes: Sequence[NodeId], reasons: JobContext) -> JobMachines:
-    """Add that this node reaches none of `nodes`. It cannot tell whether they are off."""
+    """Add that this node reaches none of `nodes`, with the advice that its attempts support."""
     if not nodes:
         return machines
+    fix = advice(IF_RUNNING)
+    if clearest := reasons.clearest_diagnosis(nodes):
+        fix = reaching_advice(reasons.node_name(clearest[0]), clearest[1])
     return replace(
         machines,
         summary=f"{machines.summary}, and this machine cannot reach {reasons.subject(nodes)}",
-        fixes=(*machines.fixes, advice(IF_RUNNING)),
+        fixes=(*machines.fixes, fix),
         unreachable=len(nodes),
     )
 

@@ -17,6 +17,7 @@ from mesh.sched.view_types import JobView
 _FOR_WANT_OF_MACHINES = (
     kinds.no_machine.name,
     kinds.machines_off.name,
+    kinds.machine_unreachable.name,
     kinds.machine_off_and_drained.name,
     kinds.build_gone.name,
     kinds.template_missing.name,
@@ -47,7 +48,7 @@ def _with_fixes_of(machines: JobMachines, problem: Problem) -> Problem:
     covered = {fix.action for fix in machines.fixes if fix.action}
     own = [fix for fix in problem.fixes if fix.action not in covered]
     commands = [fix for fix in machines.fixes if fix.command]
-    notes = [fix for fix in machines.fixes if not fix.command]
+    notes = [fix for fix in machines.fixes if not fix.command and fix not in own]
     # The notes are about single machines, and would make one line too long.
     message = with_proposals(problem.sentence, (*commands, *own))
     return replace(problem, fixes=(*commands, *own, *notes), message=message)

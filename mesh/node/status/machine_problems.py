@@ -133,6 +133,14 @@ def diagnosis_of(node: Node, member: Member) -> Diagnosis | None:
     return diagnosis and replace(diagnosis, here=node.config.name)
 
 
+def diagnosis_of_missed(node: Node, machine: NodeId) -> Diagnosis | None:
+    """Attempts to reach a node that was stopped in order prove nothing, unless they show that it runs again."""
+    member = node.absences.view(machine)
+    if member is None or member.is_online or (diagnosis := diagnosis_of(node, member)) is None:
+        return None
+    return diagnosis if member.is_expected or diagnosis.is_running else None
+
+
 def _absence(node: Node, member: Member, newest: Mapping[str, NodeId]) -> Problem | None:
     may_manage = node.identity.may(Right.MANAGE)
     if successor := _successor(node, member, newest):

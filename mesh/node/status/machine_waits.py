@@ -18,6 +18,7 @@ from mesh.model.sites import is_in
 from mesh.model.status import JobState
 from mesh.model.words import listed
 from mesh.node.status.job_context import MAX_NAMED, JobContext
+from mesh.node.status.network_problems import reaching_advice
 from mesh.node.status.obstacles import (
     best_remedies,
     can_resubmit,
@@ -136,6 +137,12 @@ def _offline_machines(context: JobContext, view: JobView, nodes: list[NodeId], r
         first = min(admitted, key=context.node_name)
         resume = resume_machines([first], may_manage=context.manages(first))
         return kinds.machine_off_and_drained(job, remedies, resume, machine=context.node_name(first))
+    clearest = context.clearest_diagnosis(willing)
+    if clearest and clearest[1].is_switched_on:
+        node, diagnosis = clearest
+        machine, finding = context.node_name(node), diagnosis.finding.rstrip(".")
+        fixes = (reaching_advice(machine, diagnosis), *remedies)
+        return kinds.machine_unreachable(job, fixes, machine=machine, finding=finding)
     names = sorted(map(context.node_name, willing))
     machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
     full = [node for node in willing if context.was_full(node)]

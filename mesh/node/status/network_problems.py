@@ -8,6 +8,7 @@ from datetime import datetime
 from mesh.config.settings import LinkConfig
 from mesh.config.values import write_endpoint
 from mesh.gossip.events import Member
+from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kinds import machines, network
 from mesh.model.problems.problem import Problem, ProblemSubject, SubjectKind
 from mesh.model.site_status import site_words
@@ -29,6 +30,12 @@ def offline_problem(member: Member, diagnosis: Diagnosis | None, *, may_manage: 
     if member.absent:
         return machines.not_back(machine, remedy, finding=finding, may_manage=may_manage)
     return machines.lost(machine, remedy, finding=finding)
+
+
+def reaching_advice(machine: str, diagnosis: Diagnosis) -> Fix:
+    """Return the fix of a machine's own problem, for a job that waits for the machine."""
+    remedy = diagnosis.advice.rstrip(".")
+    return advice(f"To reach {machine}, {remedy[:1].lower()}{remedy[1:]}")
 
 
 def site_problems(members: Sequence[Member]) -> Iterator[Problem]:

@@ -36,6 +36,7 @@ from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
 from mesh.node.status.machine_problems import (
     bans,
+    diagnosis_of_missed,
     expired_role,
     is_unconnectable,
     successors,
@@ -130,6 +131,7 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         cut_off=partial(_cut_off, node),
         newer_versions=node.jobs.graph.newer_versions,
         stays_drained=partial(stays_drained, node),
+        diagnosis=cache(partial(diagnosis_of_missed, node)),
         was_full=partial(_was_full, node),
         successors=cache(partial(successors, node)),
     )

@@ -24,6 +24,7 @@ from mesh.model.problems.kinds import job_machines as kinds
 from mesh.node.membership.trust import Trust
 from mesh.node.presence.metadata import NodeMetadata
 from mesh.services.machines.installer import InstallService
+from mesh.sites.diagnosis import Diagnosis, FailureCause
 from tests.problems.job_steps import (
     for_good,
     let_desk_render,
@@ -39,6 +40,7 @@ from tests.problems.machine_steps import (
     block_connections,
     closed_link_to_rack,
     expire_while_off,
+    id_of,
     kill,
     refuse_writes,
     restart,
@@ -129,6 +131,30 @@ def its_only_machine_went_off_with_a_full_disk(lab: Lab) -> Situation:
         lab.start(RACK)
 
     return Situation(job, otherwise=free_and_start)
+
+
+def _its_only_machine_is_silent(lab: Lab, cause: FailureCause) -> Situation:
+    """Loopback has no firewall, and a node of this farm cannot freeze, so the diagnosis is given."""
+    diagnosis = Diagnosis(cause, ("192.0.2.5", 7401))
+    for_good(lab, patch("mesh.node.status.machine_problems.diagnose", return_value=diagnosis))
+    job, rack = lab.submit("--paused"), id_of(lab, RACK)
+    kill(lab, RACK)
+    lab.mesh("resume", job)
+    (fix,) = wait_for_problem(lab, job, kinds.machine_unreachable.name).fixes
+    (own,) = (problem for problem in lab.client().problems() if problem.subject.id == rack)
+    assert own.fixes[0].text.lower() in fix.text.lower(), "the job and the machine give different advice"
+    assert not re.search(f"(?i)start {RACK}|VPN", lab.mesh("jobs") + lab.mesh("show", job))
+    return Situation(job, otherwise=lambda: lab.start(RACK))
+
+
+@case(kinds.machine_unreachable)
+def its_only_machine_runs_behind_a_firewall(lab: Lab) -> Situation:
+    return _its_only_machine_is_silent(lab, FailureCause.FIREWALL)
+
+
+@case(kinds.machine_unreachable)
+def its_only_machine_is_frozen(lab: Lab) -> Situation:
+    return _its_only_machine_is_silent(lab, FailureCause.FROZEN)
 
 
 @case(kinds.machine_off_and_drained)

@@ -54,6 +54,13 @@ def machines_off(
     return Words(f"Offline: {machines}", sentence, (start, *remedies))
 
 
+@kind("job-machine-unreachable", Outlook.NEEDS_PERSON, Topic.WAITING)
+def machine_unreachable(job: JobRef, fixes: tuple[Fix, ...], *, machine: str, finding: str) -> Words:
+    """Only offline machines can render the job, and one of them is switched on, but is frozen or cut off by the network."""
+    sentence = f"no online machine can render it; {machine} could, but it does not answer. {finding}"
+    return Words(f"No answer from {machine}", sentence, fixes)
+
+
 @kind("job-machine-off-and-drained", Outlook.NEEDS_PERSON, Topic.WAITING)
 def machine_off_and_drained(job: JobRef, remedies: tuple[Fix, ...], resume: Action, *, machine: str) -> Words:
     """Only machines that are off can render the job, and they are drained too. One of them is named."""
