@@ -169,6 +169,25 @@ def resume_machines(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
     )
 
 
+def lift_schedules(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+    ids = [node.hex() for node in nodes]
+    confirm = "The machines then render at all hours, also other jobs, until you set their schedules again."
+    return Action(
+        "lift-schedules",
+        "Render at All Hours",
+        ("machine", "set", *map(short, nodes), "--schedule", "always"),
+        FixRole.ADMIN,
+        FixRequest("/v1/machines/set", {"names": ids, "settings": {"schedule": "always"}}, confirm),
+        where="" if may_manage else _ADMINS,
+        nodes=tuple(ids),
+    )
+
+
+def free_machine(where: str = "") -> Action:
+    """Only a machine's own user can end `mesh busy`, so `where` names that machine unless it is this one."""
+    return Action("free", "Free This Machine", ("free",), FixRole.WORKER, FixRequest("/v1/free"), where=where)
+
+
 def install_blender(release: str, nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
     """Without `nodes`, it is installed on all machines."""
     ids = [node.hex() for node in nodes]

@@ -179,5 +179,7 @@ class Fixes:
             if obstacle is Obstacle.FULL and (unwritable := list(filter(self.reasons.unwritable, nodes))):
                 yield advice(f"Make the node's folders on {self.reasons.subject(unwritable)} writable again")
                 nodes = [node for node in nodes if node not in unwritable]
+            if obstacle is Obstacle.HELD:  # the list has no time for a hold that only a person ends
+                nodes = [node for node in nodes if not self.reasons.lasting_hold(node)]
             if nodes:
                 yield advice(marked(text, who=self.reasons.subject(nodes)))

@@ -66,6 +66,10 @@ class JobContext:
     """Returns whether a machine that is off will be drained when it is back."""
     diagnosis: Callable[[NodeId], Diagnosis | None] = lambda _node: None
     """Returns why a machine that is missed does not answer, as the machine's own problem reports it."""
+    hold_kind: Callable[[NodeId], int] = lambda _node: Hold.NONE
+    """Returns a node's `Hold`, or the number of one from a later release."""
+    refuses_orders: Callable[[NodeId], bool] = lambda _node: False
+    """Returns whether another machine's owner has set `remote_control = false`."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

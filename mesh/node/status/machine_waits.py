@@ -7,10 +7,8 @@ from dataclasses import replace
 
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import NodeId
-from mesh.model.job_machines import MAX_LISTED
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.machines import Hold
-from mesh.model.problems.actions import resume_machines
 from mesh.model.problems.kinds import job_machines as kinds
 from mesh.model.problems.kinds.machines import machine_subject
 from mesh.model.problems.problem import Problem
@@ -18,6 +16,7 @@ from mesh.model.sites import is_in
 from mesh.model.status import JobState
 from mesh.model.words import listed
 from mesh.node.status.job_context import MAX_NAMED, JobContext
+from mesh.node.status.machine_holds import hold_fixes, resume_action
 from mesh.node.status.network_problems import reaching_advice
 from mesh.node.status.obstacles import (
     best_remedies,
@@ -52,13 +51,11 @@ def full_disks(context: JobContext, view: JobView) -> Problem:
 
 
 def held_machines(context: JobContext, view: JobView) -> Problem:
-    job, remedies, holds = context.ref(view), other_devices(context, view), _holds(context, view)
+    job, holds = context.ref(view), _holds(context, view)
+    remedies = (*other_devices(context, view), *hold_fixes(context, view.waits.held))
     if any(context.lasting_hold(node) == Hold.NONE for node in view.waits.held):
         return kinds.machines_held(job, remedies, holds=holds)
-    drained = sorted(node for node in view.waits.held if context.lasting_hold(node) == Hold.DRAINED)
-    manageable = list(filter(context.manages, drained))
-    resume = resume_machines((manageable or drained)[:MAX_LISTED], may_manage=bool(manageable))
-    return kinds.machines_drained(job, remedies, resume if drained else None, holds=holds)
+    return kinds.machines_drained(job, remedies, holds=holds)
 
 
 def _holds(context: JobContext, view: JobView) -> str:
@@ -135,7 +132,7 @@ def _offline_machines(context: JobContext, view: JobView, nodes: list[NodeId], r
     willing = [node for node in admitted if not context.stays_drained(node)]
     if not willing:
         first = min(admitted, key=context.node_name)
-        resume = resume_machines([first], may_manage=context.manages(first))
+        resume = resume_action(context, [first])
         return kinds.machine_off_and_drained(job, remedies, resume, machine=context.node_name(first))
     clearest = context.clearest_diagnosis(willing)
     if clearest and clearest[1].is_switched_on:

@@ -132,6 +132,8 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         newer_versions=node.jobs.graph.newer_versions,
         stays_drained=partial(stays_drained, node),
         diagnosis=cache(partial(diagnosis_of_missed, node)),
+        hold_kind=partial(_hold_kind, node),
+        refuses_orders=partial(_refuses_orders, node),
         was_full=partial(_was_full, node),
         successors=cache(partial(successors, node)),
     )
@@ -162,6 +164,16 @@ def _namesake(node: Node, removed: NodeId) -> NodeId | None:
 def _was_full(node: Node, machine: NodeId) -> bool:
     member = node.core.membership.view(machine)
     return member is not None and member.meta.stage == Stage.FULL and not member.meta.write_refusal
+
+
+def _hold_kind(node: Node, machine: NodeId) -> int:
+    member = node.core.membership.view(machine)
+    return Hold.NONE if member is None else member.meta.hold
+
+
+def _refuses_orders(node: Node, machine: NodeId) -> bool:
+    profile = node.core.orders.book.profile(machine)
+    return machine != node.me and profile is not None and not profile.remote_control
 
 
 def _lasting_hold(node: Node, machine: NodeId) -> Hold:

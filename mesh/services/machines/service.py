@@ -45,7 +45,14 @@ from mesh.wire.orders import MachineOrder, MachineProfile, OrderKind
 
 MAX_BUSY_SECONDS = 366 * 86400
 _ENDING = (OrderKind.STOP, OrderKind.RESTART)
-_FREED_BY = {Hold.DRAINED: "; `mesh machine resume local` ends that"}
+_ENDED_BY: dict[int, str] = {
+    Hold.DRAINED: "; `mesh machine resume {word}` ends that",
+    Hold.OFF_SCHEDULE: "; `mesh machine set {word} --schedule always` ends that",
+    Hold.IN_USE: "",
+    Hold.LOADED: "",
+    Hold.BUSY: "; `mesh free` on that machine ends that",
+}
+"""The holds that can remain when another has been lifted, and how to end them."""
 
 
 class MayNotManage(MeshError):
@@ -129,7 +136,8 @@ class MachineService:
         hold = self._node.hold
         if hold.hold:
             text = hold_text(hold.hold, hold.until_ms, unix_ms())
-            return self._own_result(f"This machine is free, but it is {text}{_FREED_BY.get(hold.hold, '')}.")
+            remedy = _ENDED_BY.get(hold.hold, "").format(word="local")
+            return self._own_result(f"This machine is free, but it is {text}{remedy}.")
         return self._own_result("This machine is free to render.")
 
     async def give_way(self) -> OrderResult:
@@ -210,11 +218,10 @@ class MachineService:
             wakers = listed(map(self._node.directory.node_name, order.wakers))
             return _answer(target, OrderOutcome.PENDING, f"is sent a Wake-on-LAN packet by {wakers}")
         if Receipt.REFUSED in receipts:
-            return _answer(
-                target,
-                OrderOutcome.REFUSED,
-                "refused the order; the events of `mesh status` on that machine show why",
-            )
+            text = "refused the order; the events of `mesh status` on that machine show why"
+            if order.kind is OrderKind.RESTART:
+                text += f". If a mistake in its settings would keep it from starting, `mesh doctor {word}` finds that"
+            return _answer(target, OrderOutcome.REFUSED, text)
         if Receipt.PENDING in receipts:
             return _answer(target, OrderOutcome.PENDING, _pending_text(target, order, word))
         return _answer(target, OrderOutcome.ACCEPTED, self._accepted_text(target, orders, word))
@@ -229,11 +236,19 @@ class MachineService:
             case OrderKind.STOP | OrderKind.RESTART:
                 return f"{order.kind}s{after or ' now'}"
             case OrderKind.SET:
-                return f"now has {'; '.join(map(_setting_text, orders))}"
+                return f"now has {'; '.join(map(_setting_text, orders))}{_replaced_schedule(target, orders)}"
             case OrderKind.INSTALL:
                 return f"installs Blender {order.value}. `mesh machine list` shows the progress"
             case _:
-                return "is resumed"
+                return f"is resumed{self._remaining_hold(target, word)}"
+
+    def _remaining_hold(self, target: KnownMachine, word: str) -> str:
+        """Gossip may still report the drain that has just ended."""
+        member = self._node.core.membership.view(target.node)
+        if member is None or member.meta.hold == Hold.DRAINED or member.meta.hold not in _ENDED_BY:
+            return ""
+        text = hold_text(member.meta.hold, member.meta.hold_until_ms, unix_ms())
+        return f", but it is {text}{_ENDED_BY[member.meta.hold].format(word=word)}"
 
     def _entry(self, machine: KnownMachine) -> MachineEntry:
         profile, member = machine.profile or MachineProfile(), machine.member
@@ -296,3 +311,10 @@ def _pending_text(target: KnownMachine, order: MachineOrder, word: str) -> str:
 
 def _setting_text(order: MachineOrder) -> str:
     return f"its own {order.setting}" if order.value is None else f"{order.setting} = {order.value or 'none'}"
+
+
+def _replaced_schedule(target: KnownMachine, orders: Sequence[MachineOrder]) -> str:
+    """A schedule that is lifted for an urgent job is needed again afterwards, and may be written down nowhere else."""
+    is_lifted = any((order.setting, order.value) == ("schedule", "always") for order in orders)
+    before = target.profile.schedule if target.profile else ""
+    return f". Its schedule was {harmless(before)}" if is_lifted and before not in ("", "always") else ""

@@ -8,6 +8,8 @@ import shutil
 import time
 from collections.abc import Callable
 from dataclasses import replace
+from datetime import datetime, timedelta
+from functools import partial
 from importlib.metadata import EntryPoint
 from pathlib import Path
 from types import SimpleNamespace
@@ -39,6 +41,7 @@ from tests.problems.machine_steps import (
     SETTLE_SECONDS,
     block_connections,
     closed_link_to_rack,
+    edit_settings,
     expire_while_off,
     id_of,
     kill,
@@ -194,7 +197,54 @@ def drained_machine_as_an_admin_sees_it(lab: Lab) -> Situation:
 @case(kinds.machines_held)
 def its_machine_is_busy_for_an_hour(lab: Lab) -> Situation:
     lab.mesh("busy", "--for", "1h", on=RACK)
-    return Situation(lab.submit(), otherwise=lambda: lab.mesh("free", on=RACK))
+    return Situation(lab.submit())
+
+
+def _busy_without_an_end(lab: Lab, seen_on: str) -> Situation:
+    lab.mesh("busy", on=RACK)
+    job = lab.submit()
+    (fix,) = wait_for_problem(lab, job, kinds.machines_drained.name, seen_on).fixes
+    assert (fix.command, fix.where) == ("mesh free", "" if seen_on == RACK else RACK)
+    assert "will render again" not in lab.mesh("show", job, on=seen_on)
+    resumed = lab.mesh("machine", "resume", RACK, on=RACK)
+    assert "but it is busy" in resumed and "`mesh free`" in resumed
+    return Situation(job, seen_on=seen_on)
+
+
+@case(kinds.machines_drained)
+def busy_machine_as_its_user_sees_it(lab: Lab) -> Situation:
+    return _busy_without_an_end(lab, RACK)
+
+
+@case(kinds.machines_drained)
+def busy_machine_as_others_see_it(lab: Lab) -> Situation:
+    return _busy_without_an_end(lab, DESK)
+
+
+@case(kinds.machines_drained)
+def drained_machine_that_takes_no_orders_from_an_admin(lab: Lab) -> Situation:
+    let_desk_render(lab)
+    edit_settings(lab, DESK, last="[machine]\nremote_control = false")
+    restart(lab, DESK)
+    lab.mesh("machine", "drain", "local")
+    time.sleep(5)  # virtual time, in which the machines exchange their profiles
+    return Situation(lab.submit("--on", DESK, on=RACK), seen_on=RACK)
+
+
+@case(kinds.machines_held)
+def its_machine_starts_work_in_three_hours(lab: Lab) -> Situation:
+    starts = datetime.fromtimestamp(time.time()) + timedelta(hours=3)
+    hours = f"{starts:%H:%M}-{starts + timedelta(hours=1):%H:%M}"
+    schedule = partial(lab.mesh, "machine", "set", RACK, "--schedule", on=RACK)
+    schedule(hours)
+    assert f"Its schedule was daily {hours}" in schedule("always")
+    schedule(hours)
+    time.sleep(SETTLE_SECONDS)  # virtual time, in which gossip carries the last of these changes
+    job = lab.submit()
+    problem = wait_for_problem(lab, job, kinds.machines_held.name, RACK)
+    assert problem.fixes[0].action == "lift-schedules", problem
+    assert "but it is outside its hours" in lab.mesh("machine", "resume", RACK, on=RACK)
+    return Situation(job, seen_on=RACK)
 
 
 @case(kinds.build_gone)

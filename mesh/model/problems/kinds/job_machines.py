@@ -112,13 +112,10 @@ def machines_held(job: JobRef, remedies: tuple[Fix, ...], *, holds: str) -> Word
 
 
 @kind("job-machines-drained", Outlook.NEEDS_PERSON, Topic.WAITING)
-def machines_drained(job: JobRef, remedies: tuple[Fix, ...], resume: Action | None, *, holds: str) -> Words:
+def machines_drained(job: JobRef, remedies: tuple[Fix, ...], *, holds: str) -> Words:
     """Somebody has drained the machines that can render the job, or has marked them as busy without an end."""
-    fix = (
-        resume.offer("Resume rendering there") if resume else advice("Ask the user there to free the machine")
-    )
     return Words(
-        "Its machines are set not to render", f"{holds}, and no other machine can render it", (fix, *remedies)
+        "Its machines are set not to render", f"{holds}, and no other machine can render it", remedies
     )
 
 

@@ -1,0 +1,48 @@
+"""Proposes how to let machines render that are drained, busy or outside their hours."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
+
+from mesh.model.ids import NodeId
+from mesh.model.job_machines import MAX_LISTED
+from mesh.model.machines import Hold
+from mesh.model.problems.actions import free_machine, lift_schedules, resume_machines
+from mesh.model.problems.fix import Action, Fix
+from mesh.node.status.job_context import JobContext
+
+
+def hold_fixes(context: JobContext, nodes: Sequence[NodeId]) -> Iterator[Fix]:
+    """Yield one fix for each kind of hold that a command ends. A machine that somebody is working on is left alone."""
+    held: dict[int, list[NodeId]] = {}
+    for node in sorted(nodes, key=context.node_name):
+        held.setdefault(context.hold_kind(node), []).append(node)
+    if drained := held.get(Hold.DRAINED):
+        chosen = _ordered_together(context, drained)
+        yield resume_action(context, chosen).offer(f"Resume rendering on {context.subject(chosen)}")
+    if busy := held.get(Hold.BUSY):
+        if context.me in busy:
+            yield free_machine().offer("If you do not need this machine now, free it")
+        else:
+            name = context.node_name(busy[0])
+            yield free_machine(where=name).offer(f"Ask the user of {name} to free it")
+    if scheduled := held.get(Hold.OFF_SCHEDULE):
+        chosen = _ordered_together(context, scheduled)
+        lift = _placed(context, lift_schedules(chosen, may_manage=context.manages(chosen[0])), chosen[0])
+        yield lift.offer(f"If the job cannot wait, let {context.subject(chosen)} render at all hours")
+
+
+def resume_action(context: JobContext, nodes: Sequence[NodeId]) -> Action:
+    """All of `nodes` must take orders from the same place."""
+    return _placed(context, resume_machines(nodes, may_manage=context.manages(nodes[0])), nodes[0])
+
+
+def _ordered_together(context: JobContext, nodes: list[NodeId]) -> list[NodeId]:
+    """Return machines that one command reaches. Those that this node may manage are preferred."""
+    obedient = [node for node in nodes if not context.refuses_orders(node)]
+    return (list(filter(context.manages, obedient)) or obedient or nodes[:1])[:MAX_LISTED]
+
+
+def _placed(context: JobContext, action: Action, node: NodeId) -> Action:
+    return replace(action, where=context.node_name(node)) if context.refuses_orders(node) else action
