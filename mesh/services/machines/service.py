@@ -244,7 +244,7 @@ class MachineService:
 
     def _remaining_hold(self, target: KnownMachine, word: str) -> str:
         """Gossip may still report the drain that has just ended."""
-        member = self._node.core.membership.view(target.node)
+        member = self._node.members.view(target.node)
         if member is None or member.meta.hold == Hold.DRAINED or member.meta.hold not in _ENDED_BY:
             return ""
         text = hold_text(member.meta.hold, member.meta.hold_until_ms, unix_ms())
