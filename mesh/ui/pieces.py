@@ -119,7 +119,7 @@ def activity_cells(
     if node.offline:
         return Text(f"offline, {node.absence}", "red" if node.state is NodeState.DEAD else QUIET), nothing
     if node.state is NodeState.LEFT:
-        gone = "restarting" if node.hold == "restarting" else "left the mesh"
+        gone = "restarting" if node.hold == "restarting" else "stopped"
         return Text("stopped by an order" if node.was_stopped else gone, QUIET), nothing
     if node.state is NodeState.SUSPECT:
         return Text(f"no answer for {duration(node.seen_seconds)}", "yellow"), nothing

@@ -78,7 +78,7 @@ def test_the_status_on_a_small_terminal() -> None:
         " ● render2      ━━╸── still-life · frame 13, buckets 8… ━━────────  20 %      9",
         " ◐ render3      ───── no answer for 4 s                                       0",
         " ✗ render4            dead, last seen 2:20 ago                                3",
-        " ○ render5            left the mesh                                           0",
+        " ○ render5            stopped                                                 0",
         " [needs you] render4: it stopped answering, and other machines may take over its",
         "   check its power and its network, and start its node with `mesh join`",
         "",
