@@ -25,9 +25,10 @@ from mesh.model.units import Unit
 from mesh.node.previews.sheet import Sheet
 from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_context import JobContext
-from mesh.node.status.job_machines import job_machines, with_places
+from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
 from mesh.sched.events import EditJobRegister, PeerInfo, PeerUp, SetCapacity
 from mesh.sched.state.constraints import obstacle
+from mesh.sites.diagnosis import Diagnosis, FailureCause
 from mesh.wire.gossip import EngineBuild, Meta
 from mesh.wire.jobs import EditName, Participation
 from mesh.wire.ledger import Entry, LedgerDelta, ResultFact
@@ -242,3 +243,19 @@ def test_only_a_terminal_gets_a_column_for_the_machines(is_terminal, capsys, mon
 def test_no_install_order_is_proposed_for_a_pool_worker_or_a_starting_node(name, advice):
     (fix,) = machines(peer(name)).fixes
     assert advice in fix.text and not fix.command
+
+
+@pytest.mark.parametrize(
+    ("cause", "have_answered", "expected"),
+    [
+        (None, False, "a VPN without multicast"),
+        (None, True, "`mesh doctor`"),
+        (FailureCause.SILENT, False, "To reach pc, check that the machine is on"),
+        (FailureCause.FIREWALL, True, "To reach pc, allow incoming TCP"),
+    ],
+)
+def test_the_advice_about_unreachable_machines_fits_the_evidence(cause, have_answered, expected):
+    diagnosis = cause and Diagnosis(cause, ("192.0.2.5", 7401))
+    context = JobContext(lambda _node: "pc", lambda _job: None, diagnosis=lambda _node: diagnosis)
+    (fix,) = with_unreachable(machines(), [peer("pc").node], context, have_answered=have_answered).fixes
+    assert expected in fix.text

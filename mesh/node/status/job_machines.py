@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 
+from mesh.errors import marked
 from mesh.model.builds import BLENDER, chosen_card, is_same_series, mixes, series_of
 from mesh.model.ids import NodeId
 from mesh.model.job_machines import IF_RUNNING, MAX_LISTED, JobMachines, UnableMachines
@@ -65,11 +66,18 @@ def job_machines(
     )
 
 
-def with_unreachable(machines: JobMachines, nodes: Sequence[NodeId], reasons: JobContext) -> JobMachines:
-    """Add that this node reaches none of `nodes`, with the advice that its attempts support."""
+def with_unreachable(
+    machines: JobMachines, nodes: Sequence[NodeId], reasons: JobContext, *, have_answered: bool
+) -> JobMachines:
+    """Add that this node reaches none of `nodes`, with the advice that its attempts support.
+
+    If they `have_answered` lately, this node has their addresses, and a network without multicast is not the cause.
+    """
     if not nodes:
         return machines
-    fix = advice(IF_RUNNING)
+    fix = advice(
+        marked("If a machine is running, `mesh doctor` looks for the cause") if have_answered else IF_RUNNING
+    )
     if clearest := reasons.clearest_diagnosis(nodes):
         fix = reaching_advice(reasons.node_name(clearest[0]), clearest[1])
     return replace(

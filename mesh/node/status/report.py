@@ -330,8 +330,10 @@ def _machines(node: Node, view: JobView, told: WaitReasons) -> JobMachines:
         node.members.view,
     )
     machines = job_machines(view, node.core.scheduler.views.node_groups(view.job), told, advisor)
-    silent = [one.node for one in node.absences.unreachable(node.revision.number)]
-    return with_unreachable(machines, [one for one in silent if not view.on or one in view.on], told)
+    unreachable = node.absences.unreachable(node.revision.number)
+    silent = [one for one in unreachable if not view.on or one.node in view.on]
+    have_answered = not any(one.absent for one in silent)
+    return with_unreachable(machines, [one.node for one in silent], told, have_answered=have_answered)
 
 
 def _job(node: Node, job: JobId) -> str:
