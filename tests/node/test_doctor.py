@@ -118,6 +118,14 @@ def test_a_machine_that_connects_to_no_other_suspects_its_own_firewall_too():
     assert "outgoing TCP connections in the firewalls of linus and ada." in found.fix
 
 
+@pytest.mark.parametrize("witnesses", [("linus",), ("linus", "grace")])
+def test_a_single_machine_that_cannot_reach_the_asking_one_is_suspected_too(witnesses):
+    probed = replace(ANSWER, reached=(False, True))
+    others = (replace(healthy(name), answer=probed) for name in witnesses)
+    ((machine, found),) = farm_findings(replace(healthy("ada"), reached=(False, True)), *others)
+    assert (machine, "Only linus has tried" in found.fix) == ("ada", len(witnesses) == 1)
+
+
 def test_the_asking_machine_is_blamed_if_all_other_clocks_agree():
     others = [replace(healthy(name), clock=(300.0, 0.01)) for name in ("grace", "linus")]
     ((machine, found),) = farm_findings(healthy("ada"), *others)

@@ -122,11 +122,18 @@ class FarmComparison:
                     "firewall",
                     f"{protocol} from {prober} does not reach it at {where}.",
                     f"Open {protocol} port {port} in its firewall{command}. If it is on another network, give it its "
-                    "own site with `mesh join --site`.",
+                    f"own site with `mesh join --site`.{self._doubt_of_witness(one)}",
                 )
                 yield self._quoting(one, result)
         if all(one.reached):
             yield passed("firewall", f"TCP and UDP from {prober} reach it at {where}.")
+
+    def _doubt_of_witness(self, one: Examination) -> str:
+        """If only one machine has probed the asking node, the fault may as well be that machine's."""
+        witnesses = [other.member for other in self._examined[1:] if other.answer and other.answer.reached]
+        if one.member.node != self._asker.node or len(witnesses) != 1:
+            return ""
+        return f" Only {witnesses[0].name} has tried, so its firewall may block outgoing traffic or the replies instead."
 
     def _no_connection(self, member: Member) -> CheckResult:
         """The member could have dialled back, so both directions fail. Only a third machine can show whose fault that is."""
