@@ -549,7 +549,11 @@ class Engine(ABC, Generic[Options]):
         """
         if not builds:
             raise NoBuild(
-                engine=self.name, which="", hint=marked("`mesh nodes` lists the renderers of each node.")
+                engine=self.name,
+                which="",
+                hint=marked(
+                    "Start or invite a machine that renders with it. `mesh nodes` lists the renderers of each node."
+                ),
             )
         return builds[0]
 

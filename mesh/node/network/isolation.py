@@ -20,7 +20,7 @@ from mesh.wire.effects import Address
 GRACE_SECONDS = 10.0
 """Seconds to wait before warning. Running nodes answer within one or two."""
 _NAMED = 4
-_SWITCHED_OFF = "The other machines have answered before, so they are probably switched off or asleep. If they are not, run `mesh doctor`."
+_SWITCHED_OFF = "The other machines have answered before, so they are probably switched off or asleep. If one is running, run `mesh doctor` there."
 
 
 def misses_others(missed: bool, states: Collection[NodeState]) -> bool:

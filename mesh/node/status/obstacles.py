@@ -114,7 +114,10 @@ def best_remedies(context: JobContext, view: JobView) -> tuple[Fix, ...]:
     if Obstacle.EXCLUDED in kept_out:
         return (job.include(sorted(view.excluded)[:MAX_LISTED]).offer("Let the excluded machines render it"),)
     if Obstacle.TAGS in kept_out:
-        return (remove_tags(job),)
+        retag = marked(
+            "Or, if a machine should have them, list all its tags with `mesh machine set NAME --tags A,B`"
+        )
+        return (remove_tags(job), advice(retag))
     if Obstacle.NODES in kept_out:
         return (allow_any_machine(job),)
     if Obstacle.RESERVED in kept_out:

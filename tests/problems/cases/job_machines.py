@@ -62,7 +62,18 @@ def _changed(lab: Lab, command: str, *options: str) -> str:
 
 @case(kinds.no_machine)
 def no_machine_has_its_tag(lab: Lab) -> Situation:
-    return Situation(_changed(lab, "edit", "--tags", "gpu"))
+    job = _changed(lab, "edit", "--tags", "gpu")
+    assert "`mesh machine set NAME --tags A,B`" in wait_for_problem(lab, job, kinds.no_machine.name).message
+    lab.is_spent = True
+    return Situation(job, otherwise=lambda: lab.mesh("machine", "set", RACK, "--tags", "gpu", on=RACK))
+
+
+@case(kinds.no_machine)
+def no_machine_is_at_its_site(lab: Lab) -> Situation:
+    job = lab.submit("--site", "paris")
+    wait_for_problem(lab, job, kinds.no_machine.name)
+    assert lab.mesh("show", job).count("without --site") == 1
+    return Situation(job)
 
 
 @case(kinds.no_machine)
