@@ -21,6 +21,7 @@ from mesh.config.settings import NodeConfig
 from mesh.errors import BadOption, ExitCode, MeshError
 from mesh.model.doctor import CheckResult, DoctorReport, Severity, from_error, passed, warned
 from mesh.model.problems.kinds.machines import settings_invalid
+from mesh.model.problems.problem import Outlook
 from mesh.model.words import plural
 
 _STYLES = {Severity.OK: ("✓", "green"), Severity.WARNING: ("!", "yellow"), Severity.PROBLEM: ("✗", "red")}
@@ -125,7 +126,20 @@ def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
             click.echo(f"  {click.style(mark, fg=colour)} {one.check:<12}  {one.message}")
             if one.fix:
                 click.echo(f"    {'':<12}  {_fix_line(one)}")
+    click.echo(f"\n{_summary(results)}")
+
+
+def _summary(results: Sequence[CheckResult]) -> str:
+    """A job's trouble counts only as a warning, so the counts alone would suggest that all work goes on."""
     counts = Counter(one.severity for one in results)
-    click.echo(
-        f"\n{plural(counts[Severity.PROBLEM], 'problem')}, {plural(counts[Severity.WARNING], 'warning')}."
-    )
+    text = f"{plural(counts[Severity.PROBLEM], 'problem')}, {plural(counts[Severity.WARNING], 'warning')}."
+    if stuck := sum(one.check == "jobs" and _needs_person(one.kind) for one in results):
+        text += f" Jobs need you: see the {plural(stuck, 'warning')} marked `jobs`."
+    return text
+
+
+def _needs_person(kind: str) -> bool:
+    from mesh.model.problems.table import all_kinds
+
+    known = all_kinds().get(kind)
+    return known is not None and known.outlook is not Outlook.PASSES

@@ -129,6 +129,8 @@ def its_only_machine_is_off(lab: Lab) -> Situation:
     job = lab.submit("--paused")
     lab.stop(RACK)
     lab.mesh("resume", job)
+    wait_for_problem(lab, job, kinds.machines_off.name)
+    assert "Jobs need you" in lab.run(DESK, "doctor").stdout.splitlines()[-1]
     return Situation(job, otherwise=lambda: lab.start(RACK))
 
 
