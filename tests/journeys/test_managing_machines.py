@@ -51,7 +51,7 @@ def test_an_admin_drains_configures_restarts_and_stops_another_machine(tmp_path,
             view = ada.starts("mesh status")
             view.until("select")
             view.press("jjr")
-            view.until("grace is resumed.")
+            view.until("grace is resumed, but it is busy")
             view.press("q")
             assert view.ended().code == 0
 
