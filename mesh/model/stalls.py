@@ -16,6 +16,9 @@ NOTICE_SECONDS = 30 * 60.0
 COMPUTING_SECONDS = 6 * 3600.0
 _FRAMES_UNTIL_ENDED = 10
 _FRAMES_UNTIL_OVERDUE = 2
+_FRAMES_UNTIL_LATE = 10
+"""A processor may need several times as long as a graphics card, and that is no trouble."""
+_MIN_LATE_SECONDS = 60.0
 _MAX_RESTARTS = 100
 """A program that has restarted its count more often may be retrying for ever."""
 
@@ -55,6 +58,11 @@ def stall_limits(
         return StallLimits(stall_seconds, overdue=overdue)
     computing = max(computing, stall_seconds, _FRAMES_UNTIL_ENDED * longest_frame)
     return StallLimits(stall_seconds, computing, notice, overdue)
+
+
+def late_after(longest_frame: float) -> float:
+    """Return the seconds after which the views point to a running frame. `longest_frame` is 0 before the job's first."""
+    return max(_MIN_LATE_SECONDS, _FRAMES_UNTIL_LATE * longest_frame) if longest_frame else math.inf
 
 
 class StallClock:

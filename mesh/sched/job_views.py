@@ -15,7 +15,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
-from mesh.sched.state.stalls import stalled_for
+from mesh.sched.state.stalls import is_late, stalled_for
 from mesh.sched.state.stored import SceneState
 from mesh.sched.storage.copy_views import is_restoring
 from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
@@ -244,6 +244,8 @@ def activities_in(core: Core, job: Job) -> list[ActivityView]:
             run.fraction,
             stalled_for(core, job, run),
             0.0 if run.queued else core.now - run.started_at,
+            not (run.queued or run.rendered)
+            and is_late(job, core.now - run.started_at, is_overdue=run.is_overdue),
         )
         for run in job.work.runs.values()
         if run.start < run.stop
@@ -256,10 +258,12 @@ def activities_in(core: Core, job: Job) -> list[ActivityView]:
             size,
             activity.fraction,
             activity.stalled_for,
-            activity.age + core.now - claim.at,
+            age,
+            is_late(job, age, is_overdue=activity.is_overdue),
         )
         for node, claim in job.replica.claims.items()
         for activity in claim.activities
+        for age in [0.0 if activity.is_queued else activity.age + core.now - claim.at]
     ]
     return own + claimed
 

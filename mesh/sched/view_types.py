@@ -46,6 +46,8 @@ class ActivityView:
     """As in `Activity`."""
     age: float = 0.0
     """The seconds since it was started."""
+    is_late: bool = False
+    """It is overdue, or has run for far longer than any finished frame of its job."""
 
 
 @dataclass(frozen=True, slots=True)

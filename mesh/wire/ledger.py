@@ -284,6 +284,8 @@ class Activity:
     """It has shown no progress for so long that an idle node should try it too."""
     stalled_for: Seconds = added(0.0)
     """The time without progress, if the user should be notified of it. Otherwise 0."""
+    is_queued: bool = added(False)
+    """It waits in the engine behind another unit, and `age` is the time since it was queued."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,3 +39,10 @@ def test_an_overdue_frame_never_has_no_time_left(changes, expected):
 
 def test_a_frame_that_is_on_time_keeps_its_estimate():
     assert time_left(last_frame(age=30.0, fraction=0.5)) == 30.0
+
+
+def test_a_frame_that_may_hang_leaves_no_estimate_unless_the_other_frames_take_longer():
+    view = last_frame(age=700.0, is_late=True, fraction=0.0)
+    assert time_left(view) is None
+    view.eta = 5000.0
+    assert time_left(view) == 5000.0

@@ -13,6 +13,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.problems.fix import Action, FixRequest, FixRole, command_line
 from mesh.model.problems.problem import ProblemSubject, SubjectKind
+from mesh.model.words import plural
 
 _ADMINS = "an admin node"
 _LIFTS: dict[str, tuple[str, tuple[str, ...], dict[str, Any]]] = {
@@ -89,6 +90,11 @@ class JobRef:
     def limit_frame_time(self, hours: int) -> Action:
         options = ("edit", "--frame-timeout", f"{hours}h")
         return self._button(f"Limit to {hours} Hours", options, "change", {"frame_timeout": hours * 3600})
+
+    def end_long_frames(self, minutes: int) -> Action:
+        options = ("edit", "--frame-timeout", f"{minutes}m")
+        confirm = f"Every frame of this job that takes longer than {plural(minutes, 'minute')} fails, and is tried again."
+        return self._button("Limit Frame Time", options, "change", {"frame_timeout": minutes * 60}, confirm)
 
     def include(self, nodes: Sequence[NodeId]) -> Action:
         ids = [node.hex() for node in nodes]

@@ -46,7 +46,7 @@ from mesh.node.status.machine_problems import (
 from mesh.node.status.node_report import PREPARING, node_statuses
 from mesh.node.status.offline import offline_candidates, offline_renderers, stays_drained
 from mesh.node.status.relations import with_relations
-from mesh.node.status.stalls import stalled_frames
+from mesh.node.status.stalls import late_frames, stalled_frames
 from mesh.node.status.stills import still_status
 from mesh.node.status.time_left import fraction_done, queue_of, running_work, time_left
 from mesh.node.status.turns import TURN_KINDS
@@ -103,6 +103,11 @@ def _compiling(node: Node, view: JobView) -> str:
     members = (node.core.membership.view(activity.node) for activity in view.activities)
     names = (member.name for member in members if member and member.meta.stage == Stage.KERNELS)
     return next((f"{name} is {PREPARING[Stage.KERNELS]}" for name in names), "")
+
+
+def _is_preparing(node: Node, machine: NodeId) -> bool:
+    member = node.core.membership.view(machine)
+    return member is not None and member.meta.stage != Stage.READY
 
 
 def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) -> WaitReasons:
@@ -200,6 +205,7 @@ def job_status(
     by_topic = {problem.topic: problem for problem in problems}
     waiting = by_topic.get(Topic.WAITING)
     stalls = list(dict.fromkeys(stalled_frames(told, node.core.scheduler.views, view)))[:_SHOWN_STALLS]
+    late = list(late_frames(told, node.core.scheduler.views, view, partial(_is_preparing, node)))
     preparing = ""
     if (
         view.state in (JobState.WAITING, JobState.RUNNING)
@@ -295,7 +301,7 @@ def job_status(
         queue=queue_of(view),
         queued_with=view.queued_with,
         awaits_turn=waiting is not None and waiting.kind in TURN_KINDS,
-        problems=worst_first((*problems, *stalls)),
+        problems=worst_first((*problems, *stalls, *late[:_SHOWN_STALLS])),
     )
     return with_relations(status, view, node.core.scheduler.views, told)
 

@@ -42,12 +42,15 @@ def queue_of(view: JobView) -> QueueStatus | None:
 
 
 def _with_late_frames(view: JobView, estimate: float | None) -> float | None:
-    """A late frame is assumed to need as long again as it is late. Nobody knows when a stalled one ends."""
+    """A late frame is assumed to need as long again as it is late. Nobody knows when a stalled one ends, or one that
+    is so late that it may hang."""
     if estimate is None or view.still or not view.activities:
         return estimate
     if any(activity.stalled_for for activity in view.activities):
         return None
     paces = {share.node: share.seconds / share.buckets for share in view.shares if share.buckets}
+    if any(activity.is_late and activity.age > estimate for activity in view.activities):
+        return None
     for activity in view.activities:
         if pace := paces.get(activity.node):
             estimate = max(estimate, activity.age - pace * activity.unit.size)

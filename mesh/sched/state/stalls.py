@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from mesh.model.stalls import StallLimits, stall_limits
+from mesh.model.stalls import StallLimits, late_after, stall_limits
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.work import Run
@@ -24,6 +24,11 @@ def limits_of(core: Core, job: Job, *, is_audit: bool = False) -> StallLimits:
         config.notice_seconds,
         config.computing_seconds,
     )
+
+
+def is_late(job: Job, age: float, *, is_overdue: bool) -> bool:
+    """With a frame timeout, the user has decided how long a frame may take."""
+    return not job.controls.frame_timeout and (is_overdue or age >= late_after(longest_frame(job)))
 
 
 def stalled_for(core: Core, job: Job, run: Run) -> float:

@@ -108,6 +108,7 @@ class Claims:
                 max(0.0, core.now - run.started_at),
                 run.is_overdue,
                 stalled_for(core, job, run),
+                run.queued,
             )
             for run in job.work.runs.values()
             if run.start < run.stop

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable
+from dataclasses import replace
 from functools import partial
 from unittest.mock import patch
 
@@ -17,7 +18,7 @@ from mesh.node.previews.background import ThumbnailQueue
 from mesh.sched.events import ReportThumbnail
 from mesh.sched.notifications import ResultKnown
 from mesh.wire.ledger import ThumbnailFact
-from tests.problems.job_steps import for_good
+from tests.problems.job_steps import for_good, status_of, wait_for_problem
 from tests.problems.lab import Lab, until
 from tests.problems.machine_steps import restart
 from tests.problems.registry import Situation, case
@@ -138,6 +139,26 @@ def the_job_before_is_rendered_again(lab: Lab) -> Situation:
 def the_job_before_is_outdated(lab: Lab) -> Situation:
     *_, grade = _rendered_chain(lab, 3)
     return Situation(grade, otherwise=lambda: lab.mesh("resubmit", grade))
+
+
+@case(kinds.frame_late)
+def one_frame_hangs_after_quick_ones(lab: Lab) -> Situation:
+    lab.break_frames(3)
+    job = lab.submit(hangs=True)
+    wait_for_problem(lab, job, kinds.frame_late.name)
+    assert status_of(lab, job).eta_seconds is None
+    return Situation(job, prepare=lab.break_frames, otherwise=lambda: lab.mesh("cancel", job))
+
+
+@case(kinds.frame_late)
+def the_first_frame_is_overdue(lab: Lab) -> Situation:
+    def soon_overdue(*settings: float):
+        return replace(stall_limits(*settings), overdue=10.0)
+
+    for_good(lab, patch("mesh.sched.state.stalls.stall_limits", soon_overdue))
+    lab.break_frames(1)
+    job = lab.submit(frames="1", hangs=True)
+    return Situation(job, otherwise=lambda: lab.mesh("cancel", job))
 
 
 @case(kinds.frame_stalled)

@@ -5,6 +5,8 @@
 
 from __future__ import annotations
 
+import math
+
 from mesh.model.frames import parse_frames
 from mesh.model.ids import NodeId
 from mesh.model.previews import FrameFlag
@@ -12,8 +14,8 @@ from mesh.model.problems.actions import JobRef
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, Topic
-from mesh.model.stalls import NOTICE_SECONDS
-from mesh.model.words import listed, plural
+from mesh.model.stalls import NOTICE_SECONDS, late_after
+from mesh.model.words import duration, listed, plural
 
 _PROPOSED_HOURS = 12
 _MAX_NAMED = 3
@@ -86,6 +88,33 @@ def _offered(frames: str, count: int) -> str:
     """`frames` has only the first of `count` frames if they are too scattered for one request."""
     offered = len(parse_frames(frames))
     return _them(count) if offered == count else f"the first {offered} of them"
+
+
+@kind("job-frame-late", Outlook.PASSES, Topic.FRAMES)
+def frame_late(
+    job: JobRef,
+    rendered: JobRef,
+    *,
+    frame: int,
+    machines: tuple[str, ...],
+    minutes: int,
+    longest_seconds: float,
+) -> Words:
+    """A frame takes far longer than the others, or has long shown no progress. `longest_seconds` is 0 if none is done."""
+    part = f"in {rendered.name}, " if rendered.id != job.id else ""
+    running = f"{part}frame {frame} has been running on {_few(machines)} for over {plural(minutes, 'minute')}"
+    fixes = [rendered.frame_log(frame).offer("See its output")]
+    if longest_seconds:
+        sentence = f"{running}, although no finished frame took over {duration(math.ceil(longest_seconds))}"
+        limit = rendered.end_long_frames(math.ceil(late_after(longest_seconds) / 60))
+        fixes.append(limit.offer("If it hangs, have such frames ended and tried again"))
+    else:
+        sentence = f"{running}, and reports no progress"
+    return Words(f"Frame {frame} takes unusually long", sentence, tuple(fixes))
+
+
+def _few(machines: tuple[str, ...]) -> str:
+    return listed(machines) if len(machines) <= _MAX_NAMED else plural(len(machines), "machine")
 
 
 @kind("job-frame-stalled", Outlook.NEEDS_PERSON, Topic.FRAMES)
