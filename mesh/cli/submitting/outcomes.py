@@ -242,7 +242,9 @@ class ShotOutcomes:
         steps = [_step(fix) for fix in fixes if fix.action != "retry"]
         if not problem or len(steps) < len(fixes):
             steps.append(self._revive(job))
-        what = problem.sentence if problem and _is_render(job) else "it failed"
+        what = "it failed"
+        if problem and _is_render(job):  # the failure that follows has the error, and also names the frames
+            what = problem.short if problem.facts.get("error") else problem.sentence
         return ShotOutcome(ShotResult.FAILED, (": ".join((what, *job.failures[:1])),), tuple(steps))
 
     def _unfinished(self, job: JobStatus) -> ShotOutcome:

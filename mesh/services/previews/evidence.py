@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Collection, Hashable
 from dataclasses import replace
 
@@ -52,22 +53,40 @@ class FrameEvidence:
 
     def _failed(self, job: JobRef, status: JobStatus, sheet: Sheet) -> Problem | None:
         tried_on: dict[int, set[NodeId]] = {}
+        errors: Counter[str] = Counter()
         for attempt in self._node.jobs.attempts(job.id, None):
             if not attempt.forgiven and sheet.ledger.has_failed(attempt.unit.frame):
                 tried_on.setdefault(attempt.unit.frame, set()).add(attempt.node)
+                if attempt.failure:
+                    errors[attempt.failure] += 1
         count = len(tried_on)
         if not count or count != status.frames_failed:  # this node may know only the totals
             return None
+        # Sorting makes every machine quote the same one of equally common errors.
+        error = max(sorted(errors), key=errors.__getitem__, default="")
+        is_only_error = len(errors) == 1
         nodes = set().union(*tried_on.values())
         if all(len(machines) > 1 for machines in tried_on.values()):
             return kinds.frames_failed_everywhere(
-                job, count=count, machines=tuple(sorted(map(self._name, nodes)))
+                job,
+                count=count,
+                machines=tuple(sorted(map(self._name, nodes))),
+                error=error,
+                is_only_error=is_only_error,
             )
         node, view = nodes.pop(), self._node.jobs.job(job.id)  # some statuses are made without their shares
         if nodes or view is None or not any(share.buckets and share.node != node for share in view.shares):
-            return None
+            return kinds.frames_failed(job, count=count, error=error, is_only_error=is_only_error)
         frames = _first_that_fit(tried_on)
-        return kinds.frames_failed_on_machine(job, node, count=count, frames=frames, machine=self._name(node))
+        return kinds.frames_failed_on_machine(
+            job,
+            node,
+            count=count,
+            frames=frames,
+            machine=self._name(node),
+            error=error,
+            is_only_error=is_only_error,
+        )
 
     def _flagged(self, job: JobRef, sheet: Sheet) -> Problem | None:
         flags = sheet.flags

@@ -64,7 +64,8 @@ def explain_job(job: JobStatus, now: float) -> tuple[Explanation, ...]:
     about_frames = next((place for place, found in enumerate(problems) if found.topic == Topic.FRAMES), None)
     if about_frames is not None and job.frames_failed and job.failures:
         notice = notices[about_frames]
-        notices[about_frames] = replace(notice, text=f"{notice.text}; {job.failures[0]}", style="red")
+        cause = "" if problems[about_frames].facts.get("error") else f"; {job.failures[0]}"
+        notices[about_frames] = replace(notice, text=notice.text + cause, style="red")
     notices += map(Notice, filter(None, (job_note(job), still_note(job))))
     return tuple(sorted(map(explanation_of, notices), key=lambda explanation: explanation.urgency))
 

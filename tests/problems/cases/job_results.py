@@ -32,7 +32,17 @@ def a_frame_fails(lab: Lab) -> Situation:
     lab.break_frames(2)
     job = lab.submit()
     lab.wait_for_state(job, JobState.FAILED)
+    _wait_until_error_is_quoted(lab, job)
     return Situation(job, prepare=lab.break_frames)
+
+
+def _wait_until_error_is_quoted(lab: Lab, job: str) -> None:
+    def is_quoted() -> bool:
+        errors = [attempt.failure for attempt in lab.client().attempts(job).attempts if attempt.failure]
+        sentences = [problem.sentence for problem in status_of(lab, job).problems]
+        return any(f'the error is "{error.rstrip(".")}"' in text for error in errors for text in sentences)
+
+    until(is_quoted, lab.client().problems)
 
 
 FAULTY = "faulty"
@@ -71,6 +81,7 @@ def _two_frames_on_each_renderer(lab: Lab, meanwhile: Callable[[], object] = lam
 @case(kinds.frames_failed_on_machine)
 def frames_fail_on_one_machine(lab: Lab) -> Situation:
     job = _two_frames_on_each_renderer(lab, lambda: lab.break_frames(3, 4))
+    _wait_until_error_is_quoted(lab, job)
     return Situation(job, prepare=lab.break_frames)
 
 
@@ -84,6 +95,7 @@ def a_frame_fails_on_two_machines(lab: Lab) -> Situation:
     lab.break_frames(2)
     job = lab.submit()
     lab.wait_for_state(job, JobState.FAILED)
+    _wait_until_error_is_quoted(lab, job)
     return Situation(job, prepare=lab.break_frames)
 
 

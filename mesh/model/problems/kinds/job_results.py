@@ -22,35 +22,46 @@ _MAX_NAMED = 3
 
 
 @kind("job-frames-failed", Outlook.NEEDS_PERSON, Topic.FRAMES)
-def frames_failed(job: JobRef, *, count: int) -> Words:
-    """Frames have failed at every attempt, and are not tried again."""
+def frames_failed(job: JobRef, *, count: int, error: str = "", is_only_error: bool = True) -> Words:
+    """Frames have failed at every attempt, and are not tried again. `error` is the most common one, if it is known."""
     frames = plural(count, "frame")
     fixes = (job.retry().offer("Try again"), job.logs().offer("See why"))
-    return Words(f"{frames} failed", f"{frames} failed", fixes)
+    return Words(f"{frames} failed", f"{frames} failed{_quoted(error, is_only_error)}", fixes)
 
 
 @kind("job-frames-failed-on-machine", Outlook.NEEDS_PERSON, Topic.FRAMES)
-def frames_failed_on_machine(job: JobRef, node: NodeId, *, count: int, frames: str, machine: str) -> Words:
+def frames_failed_on_machine(
+    job: JobRef, node: NodeId, *, count: int, frames: str, machine: str, error: str, is_only_error: bool
+) -> Words:
     """All failed frames were tried on one machine only, and other machines have rendered frames of the job."""
     failed = f"{plural(count, 'frame')} failed"
-    sentence = f"{failed}, only on {machine}, while other machines rendered theirs"
+    sentence = (
+        f"{failed}, only on {machine}, while other machines rendered theirs{_quoted(error, is_only_error)}"
+    )
     elsewhere = job.rerender(frames, node).offer(f"Render {_offered(frames, count)} without {machine}")
     return Words(f"{failed} on {machine}", sentence, (elsewhere, job.logs().offer("See why")))
 
 
 @kind("job-frames-failed-everywhere", Outlook.NEEDS_PERSON, Topic.FRAMES)
-def frames_failed_everywhere(job: JobRef, *, count: int, machines: tuple[str, ...]) -> Words:
-    """Each failed frame has failed on several machines, so the scene is the likely cause."""
+def frames_failed_everywhere(
+    job: JobRef, *, count: int, machines: tuple[str, ...], error: str, is_only_error: bool
+) -> Words:
+    """Each failed frame has failed on several machines, so the cause is in the scene or in something that they share."""
     failed = f"{plural(count, 'frame')} failed"
-    tried_on = listed(machines) if len(machines) <= _MAX_NAMED else plural(len(machines), "machine")
     fixes = (
         job.logs().offer("See why"),
         advice("If the scene is at fault, fix it and submit it again"),
-        job.retry().offer("Try again"),
+        job.retry().offer("If a machine or a server was at fault, fix that and try again"),
     )
-    return Words(
-        f"{failed} on several machines", f"{failed} on {tried_on}, so the scene is the likely cause", fixes
-    )
+    sentence = f"{failed} on {_few(machines)}{_quoted(error, is_only_error)}"
+    return Words(f"{failed} on several machines", sentence, fixes)
+
+
+def _quoted(error: str, is_only_error: bool) -> str:
+    """The error often has the remedy, such as a memory limit or a licence server, which no rule here could guess."""
+    if not error:
+        return ""
+    return f'; {"the error" if is_only_error else "the most common error"} is "{error.removesuffix(".")}"'
 
 
 @kind("job-frames-flagged", Outlook.NEEDS_PERSON, Topic.FRAMES)
