@@ -63,8 +63,8 @@ def notice_of(problem: Problem, name: str | None = None) -> Notice:
 
 def identity(problem: Problem) -> Hashable:
     """What stays the same while a problem lasts. Its sentence does not, because it may count seconds."""
-    # The frame whose log is offered changes as the other job progresses.
-    commands = tuple(fix.command for fix in problem.fixes if fix.action != "frame-log")
+    # The frame whose log or interruption is offered changes as the other job progresses.
+    commands = tuple(fix.command for fix in problem.fixes if fix.action not in ("frame-log", "exclude"))
     return problem.kind, problem.subject.id, problem.short, commands
 
 

@@ -96,6 +96,12 @@ class JobRef:
         confirm = f"Every frame of this job that takes longer than {plural(minutes, 'minute')} fails, and is tried again."
         return self._button("Limit Frame Time", options, "change", {"frame_timeout": minutes * 60}, confirm)
 
+    def give_up_machine(self, node: NodeId) -> Action:
+        """Exclude the machine from this job, which interrupts its frame."""
+        confirm = f"{self.name} loses the work on its running frame, and stays off that machine until you include it again."
+        body = {"exclude": [node.hex()]}
+        return self._button("Free a Machine", ("exclude", short(node)), "change", body, confirm)
+
     def include(self, nodes: Sequence[NodeId]) -> Action:
         ids = [node.hex() for node in nodes]
         action = self._button("Include", ("include", *map(short, nodes)), "change", {"include": ids})

@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
+from mesh.model.problems.fix import Fix
 from mesh.model.problems.kinds import job_controls as kinds
 from mesh.model.problems.problem import Problem
 from mesh.model.words import listed, plural
@@ -45,19 +48,41 @@ def _behind(context: JobContext, view: JobView) -> Problem | None:
         return None
     outranked_by = greatest if greatest > view.priority else 0
     return kinds.awaits_turn(
-        context.ref(view), log, reasons=tuple(reasons), outranked_by=outranked_by, idle=idle
+        context.ref(view),
+        log,
+        _interruption(context, view, others),
+        reasons=tuple(reasons),
+        outranked_by=outranked_by,
+        idle=idle,
     )
 
 
 def _longest_frame(behind: QueueView, others: list[JobView]) -> tuple[JobView, ActivityView] | None:
     """Return the frame that has occupied one of the machines for longest, because it may hang."""
-    running = (
-        (other, activity)
-        for other in others
-        for activity in other.activities
-        if activity.node in behind.nodes and activity.age > _LONG_SECONDS
+    return max(_long_frames(behind, others), key=lambda pair: pair[1].age, default=None)
+
+
+def _long_frames(behind: QueueView, others: list[JobView]) -> Iterator[tuple[JobView, ActivityView]]:
+    for other in others:
+        for activity in other.activities:
+            if activity.node in behind.nodes and activity.age > _LONG_SECONDS:
+                yield other, activity
+
+
+def _interruption(context: JobContext, view: JobView, others: list[JobView]) -> Fix | None:
+    """A priority never interrupts a frame, so offer that to a job which outranks the others. The youngest frame loses least."""
+    behind = view.waits.behind
+    if behind.over_quota or any(other.priority >= view.priority for other in others):
+        return None
+    youngest = min(_long_frames(behind, others), key=lambda pair: pair[1].age, default=None)
+    if youngest is None:
+        return None
+    other, activity = youngest
+    machine = context.node_name(activity.node)
+    action = context.ref(other).give_up_machine(activity.node)
+    return action.offer(
+        f"To start sooner, interrupt {other.manifest.name} on {machine} and keep it off that machine"
     )
-    return max(running, key=lambda pair: pair[1].age, default=None)
 
 
 def _rough_age(seconds: float) -> str:

@@ -107,3 +107,14 @@ def a_frame_of_another_job_hangs(lab: Lab) -> Situation:
     until(lambda: "on rack for over 1 minute" in status_of(lab, job).waiting, lab.client().jobs)
     assert f"mesh logs {status_of(lab, first).short} 1 --follow" in lab.mesh("logs", first)
     return Situation(job, otherwise=lambda: lab.mesh("cancel", first, on=RACK))
+
+
+@case(kinds.awaits_turn)
+def an_urgent_job_waits_for_a_long_frame(lab: Lab) -> Situation:
+    lab.break_frames(1)
+    first = lab.submit(frames="1", hangs=True)
+    lab.wait_for_state(first, JobState.RUNNING)
+    job = lab.submit("--priority", 10, frames="4")
+    until(lambda: "on rack for over 1 minute" in status_of(lab, job).waiting, lab.client().jobs)
+    assert f"mesh exclude {status_of(lab, first).short}" in status_of(lab, job).waiting
+    return Situation(job)

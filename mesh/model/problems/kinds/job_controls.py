@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from mesh.model.controls import start_in_words
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.fix import Action
+from mesh.model.problems.fix import Action, Fix
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, Topic
 
@@ -71,12 +71,20 @@ def queued_after_failure(job: JobRef, *, place: str, frame: int, machine: str) -
 
 @kind("job-awaits-turn", Outlook.PASSES, Topic.WAITING, is_routine=True)
 def awaits_turn(
-    job: JobRef, log: Action | None = None, *, reasons: tuple[str, ...], outranked_by: int, idle: str
+    job: JobRef,
+    log: Action | None = None,
+    interrupt: Fix | None = None,
+    *,
+    reasons: tuple[str, ...],
+    outranked_by: int,
+    idle: str,
 ) -> Words:
     """The machines that can render the job are working on others. `outranked_by` is their priority if it is higher."""
     if idle:
         reasons = (*reasons, f"of the idle machines, {idle}")
     fixes = (job.prioritize(outranked_by).offer("Give it the same priority"),) if outranked_by else ()
+    if interrupt:
+        fixes = (*fixes, interrupt)
     if log:
         fixes = (*fixes, log.offer("See that frame's output"))
     return Words("Waiting for its turn", "; ".join(reasons), fixes)
