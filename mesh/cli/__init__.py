@@ -6,6 +6,7 @@
     rendering                         the commands submit, bake, encode, package and live
     submitting | demo                 the steps of submit | the demo
     jobs | farm | local               commands about jobs | about the farm | about this machine
+    help                              the help command
     following                         follows jobs, and reports their progress
     options                           options that several commands share
     shared                            the connection to the node, output, and usage errors

@@ -164,6 +164,7 @@ COMMANDS: dict[str, tuple[str, str, str]] = {
     "metrics": ("mesh.cli.farm.history", "metrics", "Print the farm's metrics in Prometheus's text format."),
     "addon": ("mesh.cli.local.addon", "addon", "Write the Blender add-on to a zip file."),
     "demo": ("mesh.cli.demo.command", "demo", "Render on three local nodes and kill one of them midway."),
+    "help": ("mesh.cli.help", "help_command", "List the commands, or show the help of one."),
     "completion": (
         "mesh.cli.local.completion",
         "completion",
@@ -210,7 +211,7 @@ _SECTIONS = {
         "replay",
     ),
     "Monitoring": ("doctor", "history", "notify", "metrics"),
-    "Shell": ("completion",),
+    "Shell": ("help", "completion"),
 }
 """The groups in which `mesh --help` lists the commands. A test checks that they cover the table above."""
 

@@ -6,6 +6,7 @@ import re
 
 import click
 import pytest
+from click.testing import CliRunner
 
 from mesh.cli.app import _SECTIONS, COMMANDS, program
 from mesh.cli.rendering.submit import submit
@@ -70,3 +71,15 @@ def test_help_is_about_the_scene_at_hand(capsys: pytest.CaptureFixture[str]) -> 
 def test_no_option_of_submit_is_left_out_of_its_help() -> None:
     shown = "\n".join(help_of(submit))
     assert all(f"{option.opts[-1]} " in shown for option in submit.params if isinstance(option, click.Option))
+
+
+@pytest.mark.parametrize("words", [(), ("submit",), ("machine",), ("machine", "drain"), ("engines", "add")])
+def test_the_help_command_prints_the_same_as_the_option(words: tuple[str, ...]) -> None:
+    by_command = CliRunner().invoke(program, ["help", *words])
+    by_option = CliRunner().invoke(program, [*words, "--help"])
+    assert (by_command.exit_code, by_command.output) == (0, by_option.output)
+
+
+def test_help_for_a_mistyped_command_proposes_the_right_one() -> None:
+    done = CliRunner().invoke(program, ["help", "stats"])
+    assert done.exit_code == 2 and "Did you mean status?" in done.output
