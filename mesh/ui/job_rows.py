@@ -83,7 +83,7 @@ def share_table(job: JobStatus) -> list[tuple[str, ...]]:
         True,
         True,
         job.frames_done != sum(share.frames for share in job.shares)
-        or not all(share.frames for share in job.shares),
+        or any(share.buckets and not share.frames for share in job.shares),
         True,
         any(share.redone for share in job.shares),
     )

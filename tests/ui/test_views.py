@@ -193,6 +193,11 @@ def test_the_closing_table_puts_the_busiest_first() -> None:
     ]
 
 
+def test_a_node_that_only_failed_adds_no_column_of_buckets() -> None:
+    job = job_status(done=0, shares=(ShareStatus("aa", "ada", 0, 0, 0.0, 0),))
+    assert "buckets" not in text(shares_table(job), 80)[0]
+
+
 @pytest.mark.parametrize(("alone", "told"), [(0, True), (1, False)])
 def test_the_closing_table_says_why_no_node_has_a_frame_that_was_shared(alone: int, told: bool) -> None:
     screen, shares = io.StringIO(), (ShareStatus("aa", "ada", alone, 20, 7.0, 0),)
