@@ -29,7 +29,12 @@ def inspecting(job: JobRef) -> Words:
 @kind("request-files-awaited", Outlook.PASSES, Topic.WAITING)
 def files_awaited(job: JobRef, *, reason: str) -> Words:
     """The request was told to wait for its files, and some are missing or still changing."""
-    return Words("Waits for its files", reason)
+    return Words(
+        "Waits for its files",
+        reason,
+        (job.cancel().offer("If the files will not arrive, cancel it"),),
+        reason,
+    )
 
 
 @kind("request-file-misnamed", Outlook.NEEDS_PERSON, Topic.WAITING)
