@@ -11,6 +11,7 @@ from collections.abc import AsyncIterator, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import dataclass, field, replace
 from itertools import pairwise
+from types import SimpleNamespace
 from typing import Any
 
 import trio
@@ -154,6 +155,10 @@ class FakeService:
     def status(self) -> MeshStatus:
         jobs = tuple(detail.status for detail in self.details.values())
         return replace(self.shown, jobs=jobs + self.shown.jobs)
+
+    @property
+    def problems(self) -> SimpleNamespace:
+        return SimpleNamespace(collect=lambda: self.status().all_problems)
 
     async def wait_status(self, revision: int, seconds: float) -> MeshStatus:
         if revision == self.shown.revision:

@@ -16,6 +16,7 @@ from mesh.cli.shared.notices import print_notices
 from mesh.cli.shared.numbers import Whole
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.kinds import RULES
+from mesh.model.problems.problem import Problem, SubjectKind
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, listed, percent, plural
@@ -36,7 +37,7 @@ from mesh.ui.job_rows import (
     verdict_age,
     with_whole_shot,
 )
-from mesh.ui.problems import failure_notices, few_names, problems_beside_row, shared_notices
+from mesh.ui.problems import failure_notices, few_names, notice_of, problems_beside_row, shared_notices
 
 if TYPE_CHECKING:
     from click.shell_completion import CompletionItem
@@ -138,6 +139,8 @@ def jobs(
     )
     with connect() as client:
         found = client.jobs(choice if as_json and not verdicts else replace(choice, states=(), last=0))
+        # A job file that was not submitted has no row, and its author looks for it here.
+        unsubmitted = [] if as_json else _of_watched_folders(client.problems())
     found = found if as_json else tuple(map(as_shown, found))
     if states:
         found = tuple(job for job in found if job.state in choice.states or job.verdict in verdicts)
@@ -164,6 +167,11 @@ def jobs(
         click.echo("No jobs yet. Submit one: mesh submit shot.blend")
     if left_out := [plural(n, what) for n, what in ((older, "older version"), (hidden, "single frame")) if n]:
         click.echo(f"{listed(left_out)} not shown. Use --all to list everything.", err=True)
+    print_notices(map(notice_of, unsubmitted))
+
+
+def _of_watched_folders(problems: Sequence[Problem]) -> list[Problem]:
+    return [problem for problem in problems if problem.subject.kind == SubjectKind.WATCHED_FOLDER]
 
 
 def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:

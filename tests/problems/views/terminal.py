@@ -22,6 +22,8 @@ def _commands(lab, machine, problem, job):
     if job:
         yield "jobs", lab.mesh("jobs", on=machine)
         yield "show", lab.mesh("show", job.job, on=machine)
+    elif problem.subject.kind == SubjectKind.WATCHED_FOLDER:
+        yield "jobs", lab.mesh("jobs", on=machine)
     elif problem.subject.kind in (SubjectKind.MACHINE, SubjectKind.SITE, SubjectKind.FARM):
         yield "nodes", lab.mesh("nodes", on=machine)
 
