@@ -83,8 +83,8 @@ def awaits_turn(
     if idle:
         reasons = (*reasons, f"of the idle machines, {idle}")
     fixes = (job.prioritize(outranked_by).offer("Give it the same priority"),) if outranked_by else ()
-    if interrupt:
-        fixes = (*fixes, interrupt)
     if log:
         fixes = (*fixes, log.offer("See that frame's output"))
+    if interrupt:
+        fixes = (*fixes, interrupt)
     return Words("Waiting for its turn", "; ".join(reasons), fixes)
