@@ -31,7 +31,7 @@ from mesh.sched.reuse import twins_of_replaced
 from mesh.sched.state.constraints import may_receive_data, obstacle, placeholder_job
 from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies, dependents
-from mesh.sched.state.stalls import longest_frame
+from mesh.sched.state.stalls import longest_frame, longest_whole_frame
 from mesh.sched.state.stored import SceneState
 from mesh.sched.storage.copy_views import final_results, single_copies, unconfirmed_frames
 from mesh.sched.view_types import ActivityView, AttemptView, FrameView, JobView, MissingView, Obstacle
@@ -335,6 +335,11 @@ class Views:
         """Return the seconds that the job's longest frame has taken, or 0 before its first."""
         job = self._core.jobs.get(job_id)
         return 0.0 if job is None else longest_frame(job)
+
+    def longest_whole_frame(self, job_id: JobId) -> float:
+        """Like `longest_frame`, but 0 while only pieces of a frame are done."""
+        job = self._core.jobs.get(job_id)
+        return 0.0 if job is None else longest_whole_frame(job)
 
     def frame_ledger(self, job_id: JobId) -> FrameLedger | None:
         job = self._core.jobs.get(job_id)

@@ -14,8 +14,9 @@ from mesh.model.inputs import Inputs
 from mesh.model.policy import JobPolicy
 from mesh.model.stalls import Stall, StallClock, StallLimits, stall_limits
 from mesh.model.traits import Picture
+from mesh.model.units import Unit
 from mesh.node.status.job_context import JobContext
-from mesh.node.status.stalls import stalled_frames
+from mesh.node.status.stalls import late_frames, stalled_frames
 from mesh.sched.config import SchedConfig
 from mesh.sched.events import PeerChanged, Woke
 from mesh.wire.effects import (
@@ -28,7 +29,7 @@ from mesh.wire.effects import (
     Send,
     SendFailed,
 )
-from mesh.wire.ledger import JobSummary
+from mesh.wire.ledger import Activity, ClaimSet, JobSummary, LedgerDelta
 from mesh.wire.stealing import StealGrant, WorkReturned
 from tests.support.sched_bench import A, Bench
 from tests.support.soak import few
@@ -139,6 +140,40 @@ def test_the_longest_frame_is_the_sum_of_its_pieces():
 
     assert compute(bench, render, 7.5 * HOUR - MINUTE)
     assert not compute(bench, render, MINUTE)
+
+
+def late_problems(bench, job):
+    views = bench.machine.views
+    context = JobContext(lambda _node: "desk", views.job)
+    return list(late_frames(context, views, views.job(job), lambda _node: False))
+
+
+@pytest.mark.parametrize(("buckets_done", "is_late"), [(4, True), (1, False)], ids=["frame", "piece"])
+def test_a_frame_is_late_beside_a_quick_frame_but_not_beside_a_quick_piece(buckets_done, is_late):
+    bench = Bench(config=FEW_TIMERS)
+    job = bench.submit(manifest(frames=2, buckets=4))
+    bench.tell(RenderDone(job, Unit(1, 0, buckets_done), bench.render().attempt, b"a" * 32, 10, 2.0))
+    render = bench.render()
+
+    assert compute(bench, render, 2 * MINUTE)
+    assert bool(late_problems(bench, job)) == is_late
+
+    assert compute(bench, render, 10 * MINUTE)
+    (overdue,) = late_problems(bench, job)
+    assert ("no finished frame took over 2 s" in overdue.sentence) == is_late
+    assert any("--frame-timeout" in fix.command for fix in overdue.fixes) == is_late
+
+
+def test_a_frame_that_another_node_has_only_queued_is_not_late():
+    bench = Bench(config=FEW_TIMERS, slots=0)
+    bench.peer(A)
+    job = bench.submit(manifest(frames=3, buckets=1))
+    bench.hear(A, JobSummary(job, 1, 0, False, (), longest_frame=2.0))
+    running, queued = Activity(Unit(2, 0, 1), 0.0, 90.0), Activity(Unit(3, 0, 1), 0.0, 90.0, is_queued=True)
+
+    bench.hear(A, LedgerDelta(job, (), (ClaimSet(A, Boot(1), 1, 0.0, (1, 3), 0, 1.0, (running, queued)),)))
+
+    assert [problem.facts["frame"] for problem in late_problems(bench, job)] == [2]
 
 
 def test_a_node_without_the_ledger_learns_the_longest_frame_from_a_keeper():

@@ -53,7 +53,7 @@ def late_frames(
                 frame=frame,
                 machines=tuple(sorted({context.node_name(attempt.node) for attempt in attempts})),
                 minutes=max(1, int(min(attempt.age for attempt in attempts) // 60)),
-                longest_seconds=views.longest_frame(part),
+                longest_seconds=views.longest_whole_frame(part),
             )
 
 

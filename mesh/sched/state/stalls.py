@@ -14,6 +14,12 @@ def longest_frame(job: Job) -> float:
     return max(job.facts.longest_frame, job.replica.summary_longest_frame)
 
 
+def longest_whole_frame(job: Job) -> float:
+    """Return 0 while only pieces of a frame are done. One piece may be empty sky, and says little about the others."""
+    has_frame = job.facts.frames_done or job.replica.summary_done >= job.layout.buckets
+    return longest_frame(job) if has_frame else 0.0
+
+
 def limits_of(core: Core, job: Job, *, is_audit: bool = False) -> StallLimits:
     """The frame timeout does not end an audit, which therefore has the limits of a job without one."""
     config = core.config
@@ -28,7 +34,7 @@ def limits_of(core: Core, job: Job, *, is_audit: bool = False) -> StallLimits:
 
 def is_late(job: Job, age: float, *, is_overdue: bool) -> bool:
     """With a frame timeout, the user has decided how long a frame may take."""
-    return not job.controls.frame_timeout and (is_overdue or age >= late_after(longest_frame(job)))
+    return not job.controls.frame_timeout and (is_overdue or age >= late_after(longest_whole_frame(job)))
 
 
 def stalled_for(core: Core, job: Job, run: Run) -> float:
