@@ -115,7 +115,7 @@ def best_remedies(context: JobContext, view: JobView) -> tuple[Fix, ...]:
         return (job.include(sorted(view.excluded)[:MAX_LISTED]).offer("Let the excluded machines render it"),)
     if Obstacle.TAGS in kept_out:
         retag = marked(
-            "Or, if a machine should have them, list all its tags with `mesh machine set NAME --tags A,B`"
+            "Or, if a machine should have them, run `mesh machine set NAME --tags A,B` with all its tags, there or on an admin node"
         )
         return (remove_tags(job), advice(retag))
     if Obstacle.NODES in kept_out:
