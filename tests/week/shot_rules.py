@@ -136,7 +136,8 @@ def _jobs_write_here(studio: Studio, row: dict, address: Address, jobs: Sequence
     listed = {job for version in row["versions"] for job in version["jobs"]}
     for job in jobs:
         is_elsewhere = job.output.is_delivered and _without_version(job.output.pattern) != address[1]
-        if is_elsewhere and studio.ids.get(job) in listed:
+        is_void = job.cancelled and not job.has_written  # it has given back its names in both folders
+        if is_elsewhere and not is_void and studio.ids.get(job) in listed:
             yield f"{row['destination']} lists {job}, which writes {job.output.pattern}"
 
 
@@ -156,7 +157,7 @@ def _activity_is_true(model: Model, row: dict, jobs: Sequence[Job]) -> Iterator[
 
 def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Sequence[Job]) -> Iterator[str]:
     """A job file states all frames of a shot, and typed frames are added to them. A changed job file is followed."""
-    jobs = sorted(jobs, key=lambda job: job.last_claims.get(job.output.pattern, 0))
+    jobs = sorted(jobs, key=_last_claim)
     frames, last = frames_of(row["frames"]), jobs[-1]
     in_file = (one for one in studio.job_files.get(row["film"], ()) if _address(one) == address)
     if not _is_plain(jobs) or any(frames == set(request.frames) for request in in_file):
@@ -168,7 +169,8 @@ def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Se
         frame for job in (alike if studio.model.shots[1:] else jobs) for frame in job.request.frames
     }:
         yield f"{row['name']} has the frames {row['frames']}, which were not all requested"
-    if last.deleted or last.cancelled or any(job.successor for job in jobs):
+    is_replaced = last.failed and studio.model.owned(last, last.frames) != set(last.frames)
+    if last.deleted or last.cancelled or is_replaced or any(job.successor for job in jobs):
         return
     asked = set(last.request.frames)
     for job in takewhile(lambda job: not job.states_whole_shot, reversed(jobs)):
@@ -185,7 +187,20 @@ def _has_left_watched_file(studio: Studio, row: dict, jobs: Sequence[Job]) -> bo
     file = studio.model.job_files.get(next(watched, ""))
     if file is None:
         return False
-    return file.is_refused or file.job not in jobs or file.job.newest.cancelled or file.job.newest.deleted
+    if file.is_refused or file.job not in jobs or file.job.newest.cancelled or file.job.newest.deleted:
+        return True
+    last = max(jobs, key=_last_claim)  # the job of an earlier save can take its files back
+    return last.number < file.job.number or last.successor is not None
+
+
+def _has_no_recipe(row: dict, jobs: Sequence[Job]) -> bool:
+    """Whether only requests were made and cancelled, or a restored data folder does not know the job that holds the files."""
+    is_lost = any(version["held"] and not version["jobs"] for version in row["versions"])
+    return all(job.cancelled and not job.version for job in jobs) or (is_lost and row["version"] is None)
+
+
+def _last_claim(job: Job) -> int:
+    return job.last_claims.get(job.output.pattern, 0)
 
 
 def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Iterator[str]:
@@ -198,11 +213,10 @@ def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Itera
     }
     if is_known or len(options) > 1 or not _is_plain(jobs):  # the model does not know whose options count
         return
-    if (
-        row["state"] == STALE and jobs[-1].request.scene == "comp"
-    ):  # it may wait for a plate that is not planned here
+    may_wait = jobs[-1].request.scene == "comp" or jobs[-1].after  # for a shot that is not planned here
+    if row["state"] == STALE and may_wait:
         return
-    if row["state"] == UNCHECKED and _has_left_watched_file(studio, row, jobs):
+    if row["state"] == UNCHECKED and (_has_left_watched_file(studio, row, jobs) or _has_no_recipe(row, jobs)):
         return
     request = replace(
         jobs[-1].request,
