@@ -302,3 +302,11 @@ def test_only_a_later_standing_job_replaces_a_stopped_one():
         first().submit("b", 2, "1-4", CANCELLED).submit("c", 3, "1").submit("d", 4, "1", CANCELLED).history()
     )
     assert (history.replacement("b").id, history.replacement("d")) == ("c", None)
+
+
+def test_a_copy_into_another_folder_does_not_make_its_job_the_newest():
+    shot = first(folder=f"{OUT}/v001").submit("b", 2, "1-4").submit("c", 3, "1-4", folder=f"{OUT}/v002")
+    shot.files[OUT, 1, ".png"] = WrittenFile(1, OUT, "shot.0001.png", "a", shot.now_ms + 1000, "b")
+
+    assert shot.history().newest_job.id == "c"
+    assert shot.history().in_folder(f"{OUT}/v001").newest_job.id == "a"

@@ -299,6 +299,24 @@ def test_a_film_does_not_take_a_restored_file_for_a_retouch(film):
     assert encode(film, job_file(film))[::2] == (1, whole)
 
 
+def test_a_film_with_version_folders_is_not_mixed_up_with_a_later_test_outside_them(film):
+    file = film.save("film.toml", film.job_file([film.shots["hall"]]) + "new_version = true\n")
+    succeed(film, "submit", file, "--update")
+    versioned, scene = frames_in(film.folder / "out/hall/v001", "hall"), film.folder / "hall.txt"
+    original = scene.read_text()
+    edit(film, "hall")
+    update(film, 2)
+
+    def row():
+        (found,) = json.loads(succeed(film, "shots", file, "--json"))
+        return found["state"], found["version"], found["destination"]
+
+    assert row() == ("stale", 1, f"{film.folder}/out/hall/v001/hall.####")
+    film.save("hall.txt", original)
+    assert row() == ("up-to-date", 1, f"{film.folder}/out/hall/v001/hall.####")
+    assert encode(film, file)[::2] == (0, versioned)
+
+
 def test_a_shot_has_the_frame_rate_that_was_requested_with_it(film):
     update(film, 2, "--movie", film.folder / "review.mp4", "--fps", "12")
     for at, source in enumerate(("hall", film.folder / ".some.toml")):

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from contextlib import nullcontext
 from pathlib import Path
 
@@ -75,7 +76,8 @@ def _finished_shot(client: Client, row: ShotStatus, history: ShotHistory | None,
         if row.state is ShotState.UNCHECKED:  # an update would not render it either
             remedy = f"It is unchecked: {row.reason}."
         raise ShotIncomplete(name=row.name, gaps=gaps, remedy=remedy)
-    shot = whole_shot(client, history, stated=frames_in(row.frames))
+    compared = history.in_folder(os.path.dirname(row.destination))
+    shot = whole_shot(client, compared, stated=frames_in(row.frames))
     shot.takes_retouches = row.state is ShotState.UP_TO_DATE
     shot.check_complete(is_finished=True)
     return shot

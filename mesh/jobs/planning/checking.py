@@ -25,6 +25,7 @@ from mesh.jobs.planning.probing import DriveHangs, ProbedDrives
 from mesh.jobs.planning.recorded_scenes import ShotNotComparable, plan_recorded
 from mesh.jobs.planning.shot_requests import history_of_planned
 from mesh.jobs.results.drives import Drives
+from mesh.jobs.results.versions import version_numbers
 from mesh.jobs.shots.facts import ShotAddress, ShotRecords, frames_in
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.loading import ShotLoader
@@ -223,7 +224,8 @@ class ShotCheck:
         found = []
         for shot, job in rows:
             finding = self._finding(job) if isinstance(job, PlannedJob) else job
-            found.append((shot, replace(finding, has_left_film=shot.address in removed)))
+            compared = _as_compared(shot, job) if isinstance(job, PlannedJob) else shot
+            found.append((compared, replace(finding, has_left_film=shot.address in removed)))
         return [status_of(*row) for row in sorted(found, key=lambda row: film_order(*row))]
 
     def _finding(self, job: PlannedJob) -> ShotFinding:
@@ -241,6 +243,15 @@ class ShotCheck:
         elif prepared and prepared.lacking and not (update.waits_for or update.waits_on_farm):
             found = _refusal(self._drives.behind(prepared.lacking[0]) or prepared.lacking[0])
         return replace(found, frames=job.scene.frames, film=job.spec.film, destination=destination)
+
+
+def _as_compared(history: ShotHistory, job: PlannedJob) -> ShotHistory:
+    """A row describes the version folder that the update has compared, which need not be that of the newest job."""
+    assert job.update is not None
+    folder, folders = job.update.recipe.folder, {take.folder for take in history.standing}
+    if folder not in folders and version_numbers(Path(folder)):  # it is stale, so the plan has the next one
+        folder = max(folders, key=lambda other: version_numbers(Path(other)), default="")
+    return history.in_folder(folder)
 
 
 def _as_mesh_error(error: MeshError | OSError, path: str | Path) -> MeshError:

@@ -62,6 +62,7 @@ class ShotHistory:
     """Whether a scene or a job file has stated them. Otherwise they are all the frames that were ever typed."""
     parts: tuple[tuple[str, JobStatus], ...]
     """As in `ShotRecords`, the oldest first."""
+    _records: ShotRecords
     _version_of: Mapping[str, Version]
     _holders: Mapping[int, Version]
     _writers: Mapping[int, Version]
@@ -117,6 +118,12 @@ class ShotHistory:
     def next_number(self) -> int:
         return 1 + max((version.number or 0 for version in self.versions), default=0)
 
+    def in_folder(self, folder: str) -> ShotHistory:
+        """The shot as it is in one of its version folders, although a newer job may have written into another."""
+        newest = self.newest_job
+        has_jobs = any(take.folder == folder and not take.is_request for take in self.standing)
+        return history_of(self._records, folder) if has_jobs and newest and newest.folder != folder else self
+
     def version_of(self, job: str) -> Version | None:
         """None if the job or request is not of this shot."""
         return self._version_of.get(job)
@@ -159,8 +166,11 @@ class ShotHistory:
         return FrameOrigin(version.held.get(frame), tuple(jobs))
 
 
-def history_of(records: ShotRecords) -> ShotHistory:
+def history_of(records: ShotRecords, last_folder: str = "") -> ShotHistory:
+    """The jobs in `last_folder` count as newer than those in the other folders."""
     takes = _in_order(records)
+    if last_folder:
+        takes = tuple(sorted(takes, key=lambda take: take.is_request or take.folder == last_folder))
     files = _files_by_frame(records.files, takes)
     holding = {file.job for file in records.files}
     standing = tuple(take for take in takes if take.id in holding or _is_wanted(take))
@@ -178,6 +188,7 @@ def history_of(records: ShotRecords) -> ShotHistory:
         frames,
         has_stated_frames,
         tuple(sorted(records.parts, key=lambda part: (part[1].submitted_ms, part[1].job))),
+        records,
         version_of,
         {frame: version_of[file.job] for frame, file in files[folder].items() if file.job in version_of},
         {frame: version_of[take.id] for take in standing for frame in writers[take.id]},
@@ -211,9 +222,10 @@ def _is_wanted(take: Take) -> bool:
 def _in_order(records: ShotRecords) -> tuple[Take, ...]:
     """The claims in a folder decide, because they need no clock. Times place the takes that have none, and join the folders."""
     times = {take.id: take.submitted_ms for take in records.takes}
-    submitted = dict(times)
+    submitted, folders = dict(times), {take.id: take.folder for take in records.takes}
     for file in records.files:
-        has_taken_back = file.job in times and submitted.get(file.replaced, 0) > submitted[file.job]
+        is_own = folders.get(file.job) == file.folder  # otherwise it is a copy
+        has_taken_back = is_own and submitted.get(file.replaced, 0) > submitted[file.job]
         if has_taken_back:  # its claim says so too, but claims are removed sooner than receipts
             times[file.job] = max(times[file.job], file.unix_ms)
     takes = sorted(records.takes, key=lambda take: (times[take.id], take.id))
