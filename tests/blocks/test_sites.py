@@ -117,6 +117,18 @@ def test_the_death_of_the_submitter_cuts_no_site_off() -> None:
     assert all(machine.ready for machine in others), [machine.failed for machine in others]
 
 
+def test_the_neighbours_of_a_silent_holder_are_asked_before_it_is_known_to_be_dead() -> None:
+    world = World()
+    machines = farm(world, {"paris": 2, "berlin": 1})
+    (source, neighbour), (far,) = machines["paris"], machines["berlin"]
+    root = world.blob(20)
+    neighbour.blocks |= world.under(root)
+    source.alive = False
+    world.fetch(far, root, [source])
+    world.run(until=15.0)
+    assert far.ready
+
+
 def test_what_only_a_relay_could_bring_is_asked_of_the_holder() -> None:
     """Between two sites behind routers it would cross the relay's link twice; but rather that than nothing."""
     world = World()

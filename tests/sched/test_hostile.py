@@ -343,7 +343,10 @@ def test_a_claim_of_anything_is_listened_to_and_passed_on(unit: Unit, speed: flo
     # then whoever asks hears of it, and work goes on
     bench.hear(B, LedgerVector(job, (), b"", b"\xff" * 33, answer=True, watch=True))
     said = [claim for delta in sent(bench.effects, LedgerDelta, to=B) for claim in delta.claims]
-    assert any(claim.node == A for claim in said)
+    ages = [claim.age for claim in said if claim.node == A]
+    assert ages
+    # and the claim seems little older than two leases, whatever age it states
+    assert max(ages) < 3 * SchedConfig().lease_seconds
 
 
 def test_a_claim_made_up_for_another_node_silences_it_for_a_lease_at_most() -> None:

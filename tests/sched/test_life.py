@@ -218,6 +218,15 @@ def test_a_job_waits_for_those_that_it_comes_after() -> None:
     assert bench.render().job == job_id(second)
 
 
+def test_a_job_does_not_start_when_the_job_before_it_is_cancelled() -> None:
+    bench = Bench()
+    first = bench.submit(manifest("first", frames=1))
+    bench.submit(manifest("second", frames=1), JobPolicy(after=(first,)))
+    bench.tell(EditJobRegister(first, EditName.CANCELLED, number=1))
+    bench.wait(5.0)
+    assert [effect.job for effect in bench.effects if isinstance(effect, Render)] == [first]
+
+
 def test_leaving_hands_back_what_is_not_rendered() -> None:
     bench, job, asked = thief()
     bench.hear(A, StealGrant(job, asked.request, Boot(1), (8, 16), 0.0))
@@ -235,6 +244,14 @@ def test_waking_from_sleep_drops_claims_before_anything_else() -> None:
     claims = [claim for delta in sent(effects + bench.wait(0.2), LedgerDelta) for claim in delta.claims]
     assert claims
     assert all(claim.spans == (4, 8) for claim in claims)
+
+
+def test_a_sleep_does_not_count_as_time_without_progress() -> None:
+    bench = Bench()
+    bench.submit(manifest(frames=1))
+    bench.now += 3600.0
+    effects = bench.tell(Woke(3600.0)) + bench.wait(30.0)
+    assert not [effect for effect in effects if isinstance(effect, FailRender | StopRender)]
 
 
 def test_a_finished_job_is_forgotten_after_the_kept_time_and_leaves_room_for_another() -> None:

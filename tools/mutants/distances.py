@@ -143,6 +143,6 @@ MUTANTS = (
         "blocks/swarm",
         "if site(mate) == site(node)]",
         "if False]",
-        "tests/sim/test_whole.py -k dead_submitter",
+        "tests/blocks/test_sites.py -k silent_holder",
     ),
 )
