@@ -126,7 +126,10 @@ def move_through_the_lists(view):
         view.selects(key, name)
     view.press("escape", "↑↓ select")
     view.press("?", "lines 1–")
-    for down, up in (("page-down", "page-up"), (" ", "g"), ("end", "home"), ("G", "g")):
+    for down, up in (("page-down", "page-up"), (" ", "g")):
+        view.press(down, "lines 22–")
+        view.press(up, "lines 1–")
+    for down, up in (("end", "home"), ("G", "g")):
         view.press(down, "Quit. Rendering continues.")
         view.press(up, "lines 1–")
     view("resize-window", "-x", "200", "-y", "50")
@@ -157,6 +160,13 @@ def read_why_a_job_failed(view):
 
 
 def look_at_the_farm(view):
+    view.press("P", "─ Problems")
+    view.shows("mesh retry")
+    view.press("escape", "Machines")
+    view.press("F", "─ Shots")
+    view.shows("C compare")
+    view.press("C", "─ Shots")
+    view.press("escape", "Machines")
     view.press("E", "broken has ended; 2 frames failed")
     view.press("S", "with this machine")
     view.shows("grace relay")
@@ -182,6 +192,8 @@ def manage_jobs(view, client):
     assert client.job("later").status.state is JobState.CANCELLED
     assert client.job("broken").frames and client.job_without_frames("broken").frames is None
     view.find("broken")
+    view.press("x", "Run `mesh retry")
+    view.press("n", "r retry")
     view.press("r", "is retrying 2 failed frames")
 
 
