@@ -16,6 +16,9 @@ from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.status import ShotFinding, status_of
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import format_frames
+from mesh.model.ids import JobId
+from mesh.model.problems.actions import JobRef
+from mesh.model.problems.kinds.job_results import frames_flagged
 from mesh.model.requests import RequestState
 from mesh.model.shots import ShotState
 from mesh.model.status import JobState
@@ -310,3 +313,13 @@ def test_a_copy_into_another_folder_does_not_make_its_job_the_newest():
 
     assert shot.history().newest_job.id == "c"
     assert shot.history().in_folder(f"{OUT}/v001").newest_job.id == "a"
+
+
+def test_a_shot_that_is_up_to_date_reports_the_black_frames_of_its_own_version():
+    shot = first()
+    black = frames_flagged(JobRef(JobId(bytes(32)), "shot"), count=1, frames="2", flags=("black",))
+    shot.takes["a"] = replace(shot.takes["a"], status=replace(shot.takes["a"].status, problems=(black,)))
+    row = status_of(shot.history(), found(UpdateAction.NONE))
+    assert (row.state, row.reason) == (ShotState.UP_TO_DATE, black.message)
+
+    assert status_of(shot.submit("b", 2, "1-4").history(), found(UpdateAction.NONE)).reason == ""

@@ -16,7 +16,7 @@ from tests.week.film_steps import edit, submit
 from tests.week.model import DESK
 from tests.week.routes import NEXT_MONTH
 from tests.week.shot_listing import listed_shots
-from tests.week.waiting import rows, send, succeed
+from tests.week.waiting import rows, send, succeed, until
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
 
@@ -102,3 +102,18 @@ def test_reverting_paused_changes_returns_to_the_last_version_folder(film, chang
     ] * changes
     (row,) = (row for row in listed_shots(film, "van") if row["destination"].startswith(f"{film.folder}/"))
     assert (row["state"], row["version"], "v001" in row["destination"]) == ("up-to-date", 1, True)
+
+
+def test_a_shot_whose_command_has_gone_is_not_called_unrendered(film):
+    file = film.save("van.toml", film.job_file([film.shots["van"]]))
+    command = film.start(DESK, "submit", file, "--paused")
+    until(film, lambda: "submitted as" in command.output())
+    command.process.kill()
+    job = rows(film, "van")[0]
+    succeed(film, "resume", job.job)
+    settle(film)
+    (row,) = (row for row in listed_shots(film, "van") if row["destination"].startswith(f"{film.folder}/"))
+    assert (row["state"], row["reason"]) == (
+        "stale",
+        f"rendered, but not written yet; continues job {job.short}",
+    )

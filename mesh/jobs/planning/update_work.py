@@ -9,11 +9,13 @@ from mesh.jobs.planning.file_states import Comparison, FileState, Protection, St
 from mesh.jobs.planning.plan import Continued, PlannedJob
 from mesh.jobs.results.receipts import real_file
 from mesh.model.frames import format_frames, frames_in_words
-from mesh.model.status import JobStatus
+from mesh.model.status import JobState, JobStatus
 from mesh.model.traits import ending_of
 from mesh.system.real_paths import real_path
 
 NEEDED = (State.MISSING, State.STALE)
+
+_NEW = "not rendered yet"
 
 
 class ShotWork:
@@ -59,9 +61,7 @@ class ShotWork:
         if self.needed and not self.reasons:
             is_new = self.needed == set(job.scene.frames) and not any(file.receipt for file in states)
             verb = "is" if len(self.needed) == 1 else "are"
-            self.reasons = [
-                "not rendered yet" if is_new else f"{frames_in_words(self.needed)} {verb} missing"
-            ]
+            self.reasons = [_NEW if is_new else f"{frames_in_words(self.needed)} {verb} missing"]
 
     @property
     def outputs(self) -> list[Path]:
@@ -93,6 +93,9 @@ class ShotWork:
         self.continued.append(Continued(job, format_frames(frames), is_due))
         self.needed -= frames
         self._due |= frames if is_due else set()
+        is_rendered = not self.needed and all(one.job.state is JobState.DONE for one in self.continued)
+        if is_rendered and self.reasons == [_NEW]:
+            self.reasons = ["rendered, but not written yet"]
 
     def overtake(self, frames: set[int], reason: str) -> None:
         """A stale job is going to write these frames, so their files do not stay current."""

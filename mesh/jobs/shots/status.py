@@ -3,14 +3,18 @@
 from __future__ import annotations
 
 import os
+from collections.abc import Iterator
 
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.jobs.shots.activity import Activity, activity_of
 from mesh.jobs.shots.history import ShotHistory, Version
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import format_frames, frames_in_words
+from mesh.model.problems.kinds.job_results import frames_flagged, frames_flagged_on_machine
 from mesh.model.shots import FilmPlace, ShotState, ShotStatus, VersionStatus
 from mesh.model.status import MeshStatus
+
+_FLAGGED = (frames_flagged.name, frames_flagged_on_machine.name)
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,12 +74,21 @@ def _state(history: ShotHistory, activity: Activity | None, finding: ShotFinding
             return activity.state, _reason_of(activity, history)
         return ShotState.UNCHECKED, finding.obstacle or _what_is_lacking(history)
     if plan.action is UpdateAction.NONE and not plan.stays_stale:
-        return ShotState.UP_TO_DATE, finding.remark
+        return ShotState.UP_TO_DATE, "; ".join(filter(None, (finding.remark, *_suspect_frames(history))))
     # A request compares the shot when its turn comes, so it covers whatever an update would submit now.
     has_request = activity is not None and any(job.is_request for job in activity.jobs)
     if activity and (plan.action is UpdateAction.CONTINUE or has_request):
         return activity.state, _reason_of(activity, history)
     return ShotState.STALE, plan.reason
+
+
+def _suspect_frames(history: ShotHistory) -> Iterator[str]:
+    """A black frame is up to date too, but its user must hear of it."""
+    current = history.current
+    holders = {file.job for file in current.held.values()} if current else set()
+    for take in history.standing:
+        if take.id in holders and take.status:
+            yield from (problem.message for problem in take.status.problems if problem.kind in _FLAGGED)
 
 
 def _reason_of(activity: Activity, history: ShotHistory) -> str:
