@@ -17,7 +17,7 @@ HOSTILE = "<img src=x onerror=alert(1)>"
 
 @pytest.fixture
 def stuck(farm):
-    """A job that needs a person, and one that can never render."""
+    """A job that needs a person, and one that can never render. Request it before `pages`, so that no page polls a deleted job."""
     jobs = farm.submit("picky", tags=("nowhere",)), farm.submit(HOSTILE, memory_bytes=900 * 10**9)
     yield jobs
     farm.client.delete_jobs(*jobs)
@@ -27,7 +27,7 @@ def problem(page, text):
     return page.locator(".problem", has_text=text)
 
 
-def test_a_viewer_is_told_who_can_run_a_fix(pages, stuck):
+def test_a_viewer_is_told_who_can_run_a_fix(stuck, pages):
     page = pages.visit("/", "viewer", width=PHONE)
 
     expect(problem(page, "picky")).to_contain_text("An artist can do this on desk")
@@ -36,7 +36,7 @@ def test_a_viewer_is_told_who_can_run_a_fix(pages, stuck):
     check_accessibility(page)
 
 
-def test_an_admin_ends_a_problem_with_its_button(farm, pages, stuck):
+def test_an_admin_ends_a_problem_with_its_button(farm, stuck, pages):
     picky, large = stuck
     page = pages.visit("/jobs?q=picky")
     expect(page.locator("tbody tr")).to_contain_text(["No machine can render it"])
