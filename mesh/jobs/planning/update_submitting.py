@@ -29,7 +29,7 @@ from mesh.jobs.submission import pending_request
 from mesh.media.settings import ViewTransform
 from mesh.model.delivery import Destination
 from mesh.model.status import ENDED, JobState, JobStatus
-from mesh.model.traits import Picture
+from mesh.model.traits import Picture, ending_of
 from mesh.scenes.pack import SceneFile
 from mesh.system.real_paths import real_path
 
@@ -160,7 +160,7 @@ def written_frames(job: PlannedJob, wish: MovieWish) -> tuple[FrameSource, Movie
     prepared, terms = job.scene.prepared, job.scene.terms
     assert prepared is not None
     source = planned_source(replace(job, frames=job.scene.frames), prepared)
-    ending = (wish.frame_file or "".join(source.picture.files[:1]) or "*.png")[1:]
+    ending = ending_of(wish.frame_file or "".join(source.picture.files[:1]) or "*.png")
     paths = [job.pattern.folder / (job.pattern.file_name(frame) + ending) for frame in source.frames]
     extension = paths[0].suffix.lower()
     files = tuple(
