@@ -152,9 +152,10 @@ def update_is_a_clean_render(
             elif was_clean and after[path] != before[path] and "all frames" not in report["reason"]:
                 is_whole = all(one in before for one, its in shot.files.items() if its == frame)
                 yield from [f"{path} was current, but was rendered again: {report['reason']}"] * is_whole
+        tail = shot.path(shot.length + 1)
         if (
-            shot.path(shot.length + 1) in after
-            and shot.path(shot.length + 1) not in film.foreign
+            after.get(tail) not in (None, film.moved_leftovers.get(tail))
+            and tail not in film.foreign
             and not left
         ):
             yield f"the old tail of {name} is not named"

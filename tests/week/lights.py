@@ -53,6 +53,9 @@ class Lights:
     def move_project(self) -> None:
         old, self._project = self.output.parent, f"lighting{next(_MOVES)}"
         shutil.move(old, self.output.parent)
+        self.note_move()
+
+    def note_move(self) -> None:
         self.moved = set(self._names.values())
 
     def request(self, shots: Sequence[str]) -> tuple[list[object], bool]:
