@@ -254,6 +254,11 @@ FILMS = {
         update(only="hall")
         add_shot()
         update_one_frame(shot="hall", frame=2, edited=True)""",
+    "moved_movie_of_several_jobs": """
+        update(only="yard")
+        cut(shot="yard", length=3)
+        update(only="yard")
+        move_project(paused="")""",
     "moved_project": """
         update(only="yard")
         move_project(paused="yard")""",

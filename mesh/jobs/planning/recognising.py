@@ -24,6 +24,7 @@ from mesh.jobs.planning.file_states import FileState
 from mesh.jobs.planning.shot_recipes import result_options
 from mesh.jobs.results.claims import ClaimRecord, local_record
 from mesh.jobs.results.collection import Collector
+from mesh.jobs.results.freshness import in_copied_project
 from mesh.jobs.results.line_log import LineLog
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
@@ -56,6 +57,7 @@ def recognise_copies(
             copy = copies[receipt.job] = hashlib.sha256(os.fsencode(receipt.job + folder)).hexdigest()
             if records.recipe(copy) is None:
                 origin = recipe.copied_from or recipe.folder
+                recipe = _with_copied_frames(recipe, folder) if recipe.shot else recipe
                 # Its request names the original's files. The update records its own.
                 recipe = replace(recipe, folder=folder, scan={}, copied_from=origin, request=None)
                 if recipe.version and recipe.version.number in _numbers_in(records, folder, recipe.name):
@@ -74,6 +76,16 @@ def recognise_copies(
             digest = receipt.digest if records.digest(path) == receipt.digest else ""
             found.append((file, receipt._replace(job=copies[receipt.job], digest=digest)))
     records.receipts.add(folder, found)
+
+
+def _with_copied_frames(movie: JobRecipe, folder: str) -> JobRecipe:
+    """A movie that was made from files has their paths. Its copy in `folder` stands for the frames that came with it."""
+
+    def copied(file: Input) -> Input:
+        copy = file if file.name else in_copied_project(file, Path(movie.folder), Path(folder))
+        return copy if os.path.exists(copy.path) else file
+
+    return replace(movie, inputs=tuple(map(copied, movie.inputs)))
 
 
 def _numbers_in(records: Records, folder: str, shot: str) -> set[int]:

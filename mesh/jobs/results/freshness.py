@@ -147,13 +147,18 @@ def late_inputs(old: JobRecipe, new: JobRecipe) -> list[Input]:
     if old.shot or not (late and new.inputs):
         return late
     then, now = (Path(recipe.inputs[0].path).parent for recipe in (old, new))
+    return list(dict.fromkeys((*late, *(in_copied_project(file, then, now) for file in late))))
+
+
+def in_copied_project(file: Input, then: Path, now: Path) -> Input:
+    """The file's place in a copy of its project, if the copy has the folder `then` at `now`. A file outside stays."""
     while then.name and then.name == now.name:
         then, now = then.parent, now.parent
-    for one in list(late) if then != now else ():
-        if (path := Path(one.link or one.path)).is_relative_to(then):
-            copy = str(now / path.relative_to(then))
-            late.append(one._replace(path=real_path(copy), link=copy))
-    return list(dict.fromkeys(late))
+    path = Path(file.link or file.path)
+    if then == now or not path.is_relative_to(then):
+        return file
+    copy = str(now / path.relative_to(then))
+    return file._replace(path=real_path(copy), link=copy)
 
 
 def changed_inputs(records: Records, inputs: Iterable[Input]) -> Iterator[str]:
