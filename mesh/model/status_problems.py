@@ -6,6 +6,7 @@ from dataclasses import replace
 
 from mesh.model.ids import JobId
 from mesh.model.problems.actions import JobRef
+from mesh.model.problems.kinds.job_dependencies import input_failed, replaced_input_failed
 from mesh.model.problems.problem import Problem, Topic, message_of, worst_first
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
@@ -43,5 +44,15 @@ def is_obsolete(job: JobStatus) -> bool:
 def without_obsolete_problems(job: JobStatus) -> JobStatus:
     if not (job.problems and is_obsolete(job)):
         return job
+    if job.verdict is Verdict.REPLACED and any(problem.kind == input_failed.name for problem in job.problems):
+        job = _waiting_for(job, replaced_input_failed(ref_of(job)))
     kept = (problem for problem in job.problems if problem.topic not in (Topic.FRAMES, Topic.OUTDATED))
     return replace(job, problems=tuple(kept))
+
+
+def _waiting_for(job: JobStatus, problem: Problem) -> JobStatus:
+    """A movie has the message in its own record, because the wait is that of its segments."""
+    changed = with_problem(job, Topic.WAITING, problem)
+    if job.movie is None:
+        return changed
+    return replace(changed, waiting=job.waiting, movie=replace(job.movie, waiting=problem.message))

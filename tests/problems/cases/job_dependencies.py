@@ -125,6 +125,19 @@ def a_frame_of_a_movies_shot_fails(lab: Lab) -> Situation:
     return Situation(movie.job, prepare=lab.break_frames)
 
 
+@case(kinds.replaced_input_failed)
+def a_failed_shot_is_submitted_again_with_its_movie(lab: Lab) -> Situation:
+    lab.break_frames(2)
+    movie_options = ("--movie", lab.farm.new_folder("local") / "shot.mp4", "--fps", 24)
+    shot = lab.submit(*movie_options)
+    lab.wait_for_state(shot, JobState.FAILED)
+    (movie,) = lab.client().job(shot).movies
+    lab.break_frames()
+    Path(lab.last_submit[1]).write_text("2")
+    lab.mesh(*lab.last_submit, *movie_options, "--overwrite")
+    return Situation(movie.job)
+
+
 @case(kinds.after_unknown)
 def the_job_before_never_reaches_the_machine(lab: Lab) -> Situation:
     arrive = lose_offers(lab, "shot1")

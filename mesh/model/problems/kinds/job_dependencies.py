@@ -118,6 +118,13 @@ def input_failed(job: JobRef, *, source: JobRef) -> Words:
     return Words(f"Needs failed frames of {source.name}", f"{_needs(source)}, some of which failed", (retry,))
 
 
+@kind("job-replaced-input-failed", Outlook.NEVER, Topic.WAITING)
+def replaced_input_failed(job: JobRef) -> Words:
+    """The job waits for failed frames, and a newer job has taken over its file. A retry would no longer write anything."""
+    sentence = "it needs frames that have failed, and a newer job writes its file now"
+    return Words("Replaced by a newer job", sentence, (job.cancel().offer("Cancel it"),))
+
+
 @kind("job-input-cancelled", Outlook.NEVER, Topic.WAITING)
 def input_cancelled(job: JobRef, *, source: JobRef) -> Words:
     """The job reads the frames of another, which is cancelled."""
