@@ -196,6 +196,7 @@ class Dispatcher:
         """The hook counts as run only afterwards, so a node that stops meanwhile runs it again."""
         record, written = deliverer.record, deliverer.turns_written
         manifest = self._host.views.manifest(record.job)
+        error = ""
         try:
             if manifest and (error := await run_hook(self._host.hook, record, manifest.name)):
                 self._host.warn(
@@ -204,7 +205,9 @@ class Dispatcher:
         finally:
             self._hooks.discard(record.job)
         if deliverer.turns_written == written:
-            deliverer.record = replace(deliverer.record, hook_due=False)
+            deliverer.record = replace(deliverer.record, hook_due=False, hook_error=error)
+            if error:
+                self._on_problem(record.job)
         deliverer.wake_at = 0.0
         self._host.revision.bump()
 

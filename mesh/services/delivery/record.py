@@ -92,8 +92,10 @@ class DeliveryRecord:
     package: PackageOrder | None = None
     held: str = ""
     """Frames with a file that was written while the node was off. No file time can release them. They stay due, unless the job had finished."""
+    hook_error: str = ""
+    """Why the delivery hook failed when it last ran."""
 
-    OMITTED_IF_EMPTY = ("held",)
+    OMITTED_IF_EMPTY = ("held", "hook_error")
 
     @property
     def pattern(self) -> OutputPattern:
@@ -247,7 +249,7 @@ class DeliveryRecord:
             family=old.family,
             ceded_to=old.ceded_to,
             has_written=old.has_written,
-            hook_due=old.hook_due,
+            hook_due=old.hook_due or bool(old.hook_error),
             verified=old.verified or not before.deliver,
         )
 

@@ -30,9 +30,11 @@ from mesh.model.frames import format_frames
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.problem import Topic
+from mesh.model.problems.kinds.deliveries import command_failed
+from mesh.model.problems.problem import Topic, worst_first
 from mesh.model.status import ENDED, JobStatus
-from mesh.model.status_problems import with_problem
+from mesh.model.status_problems import ref_of, with_problem
+from mesh.model.verdict import Verdict
 from mesh.node.errors import HomeUnwritable
 from mesh.node.status.relations import without_review
 from mesh.packages.errors import BadPackageRequest
@@ -134,6 +136,7 @@ class Deliveries:
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
         place = deliverer.record.place
+        status = self._with_hook_failure(status, deliverer.record)
         return replace(
             with_problem(status, Topic.DELIVERY, deliverer.reason),
             destination=str(place.pattern),
@@ -142,6 +145,14 @@ class Deliveries:
             overwritten=format_frames(deliverer.record.overwritten()),
             doubt=deliverer.record.doubt,
         )
+
+    def _with_hook_failure(self, status: JobStatus, record: DeliveryRecord) -> JobStatus:
+        """The hook runs only for a current job, so no other can run it again."""
+        has_failed = record.hook_error and not record.hook_due and self._host.hook.command
+        if not has_failed or status.verdict is not Verdict.CURRENT:
+            return status
+        problem = command_failed(ref_of(status), reason=record.hook_error)
+        return replace(status, problems=worst_first([*status.problems, problem]))
 
     def replacement(self, job: JobId) -> JobId | None:
         """See `ShotHistory.replacement`."""

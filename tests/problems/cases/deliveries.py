@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from collections.abc import Callable
 from pathlib import Path
+from unittest.mock import patch
 
 import trio
 
@@ -13,9 +14,9 @@ from mesh.model.problems.kinds import deliveries as kinds
 from mesh.model.status import JobState
 from mesh.model.verdict import Verdict
 from tests.problems.drives import begin, new_drive
-from tests.problems.job_steps import shrink_disks, wait_until_copied
+from tests.problems.job_steps import for_good, shrink_disks, wait_for_problem, wait_until_copied
 from tests.problems.lab import Lab, until
-from tests.problems.machine_steps import closed_link_to_rack, restart_with
+from tests.problems.machine_steps import closed_link_to_rack, restart, restart_with
 from tests.problems.packages import write_packages_here
 from tests.problems.registry import Situation, case
 from tests.week.model import DESK, RACK
@@ -49,6 +50,23 @@ def _kinds_for_collect(lab: Lab, job: str) -> list[str]:
 
 def _another_folder(lab: Lab) -> dict[str, Path]:
     return {"FOLDER": lab.farm.new_folder("local")}
+
+
+@case(kinds.command_failed)
+def the_delivery_command_fails(lab: Lab) -> Situation:
+    server_is_up = []
+
+    async def publish(*_) -> str:
+        return "" if server_is_up else "it ended with exit status 1"
+
+    for_good(lab, patch("mesh.services.delivery.dispatcher.run_hook", publish))
+    restart_with(lab, DESK, '[delivery]\ncommand = "publish"')
+    job = lab.submit()
+    wait_for_problem(lab, job, kinds.command_failed.name)
+    lab.mesh("collect", job, "--deliver")  # it fails again
+    wait_for_problem(lab, job, kinds.command_failed.name)
+    restart(lab, DESK)
+    return Situation(job, prepare=lambda: server_is_up.append(True))
 
 
 @case(kinds.cannot_write)

@@ -131,6 +131,23 @@ def destination_lost(job: JobRef, *, is_package: bool) -> Words:
     return Words("Its output folder is unknown", sentence, (choose,), message)
 
 
+@kind("delivery-command-failed", Outlook.NEEDS_PERSON)
+def command_failed(job: JobRef, *, reason: str) -> Words:
+    """The job's files are written, but the `[delivery]` command of this machine has failed for them."""
+    again = job.for_anyone().command("collect", "--deliver")
+    fixes = (
+        advice(
+            "Repair what the `command` under [delivery] in mesh.toml runs. If you change that file, restart the node"
+        ),
+        again.offer("Then run it again"),
+    )
+    return Words(
+        "Its delivery command failed",
+        f"its files are written, but the delivery command failed: {reason}",
+        fixes,
+    )
+
+
 @kind("delivery-frames-unavailable", Outlook.PASSES, Topic.DELIVERY)
 def frames_unavailable(job: JobRef, *, reason: str) -> Words:
     """Rendered frames are on machines that are off, or behind a link that is outside its hours."""
