@@ -92,6 +92,8 @@ class AttemptView:
     forgiven: bool = False
     """It failed before the latest retry or rerender."""
     is_copy: bool = False
+    timeout: int = 0
+    """The frame timeout in seconds, if it was ended for exceeding that."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -300,7 +300,15 @@ class Views:
             return ()
         facts = job.facts
         failed = tuple(
-            AttemptView(node, fact.unit, 0.0, fact.reason, fact.log, facts.failures.forgives(fact))
+            AttemptView(
+                node,
+                fact.unit,
+                0.0,
+                fact.reason,
+                fact.log,
+                facts.failures.forgives(fact),
+                timeout=fact.timeout,
+            )
             for node, fact in facts.failures.all
             if frame in (None, fact.unit.frame)
         )

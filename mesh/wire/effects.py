@@ -160,6 +160,8 @@ class RenderFailed:
     """The renderer read a part of the scene that the unit was not given. That is no failure of the unit."""
     card_full: bool = False
     """The graphics card ran out of memory, although this node had nothing else on it."""
+    timeout: int = 0
+    """The frame timeout in seconds, if the unit was ended for exceeding it."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -117,6 +117,8 @@ class FailureFact:
     card_full: bool = added(False)
     """The author's graphics card ran out of memory, so the failure uses up none of the unit's attempts. With `no_room`, the
     author leaves the job, and older nodes treat that like a full disk."""
+    timeout: Counter = added(0)
+    """The frame timeout in seconds, if the unit was ended for exceeding it."""
 
     @property
     def is_scene_too_large(self) -> bool:

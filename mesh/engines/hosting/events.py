@@ -68,6 +68,8 @@ class EngineFailed:
     """As in `EngineDone`."""
     no_room: bool = False
     """This machine has too little disk space to open the scene."""
+    timeout: int = 0
+    """The frame timeout in seconds, if the unit was ended for exceeding it."""
     output: UnitOutput | None = field(default=None, compare=False, repr=False)
     """As in `EngineDone`."""
 

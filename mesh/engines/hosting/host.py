@@ -197,11 +197,14 @@ class EngineHost:
         task = self._first
         return task.job.renderer.outputs.tail_so_far(task.output) if task and task.job else ""
 
-    def abort(self, reason: str) -> None:
-        """Fail the current attempt, and kill its renderer. The units behind it go to a new process."""
+    def abort(self, reason: str, *, timeout: int = 0) -> None:
+        """Fail the current attempt, and kill its renderer. The units behind it go to a new process.
+
+        `timeout` is as in `EngineFailed`.
+        """
         task = self._first
         if task is not None and (job := task.job) is not None:
-            self._fail(task, reason, retryable=True)
+            self._fail(task, reason, retryable=True, timeout=timeout)
             job.renderer.kill_descendants()
             self._open.end(job)
             self._take_back(job.renderer)
@@ -549,6 +552,7 @@ class EngineHost:
         missing: tuple[str, ...] = (),
         card_full: bool = False,
         no_room: bool = False,
+        timeout: int = 0,
     ) -> None:
         self._close(task)
         if not task.stopping:
@@ -565,6 +569,7 @@ class EngineHost:
                     missing=missing,
                     card_full=card_full,
                     no_room=no_room,
+                    timeout=timeout,
                     card=card or 0,
                     output=task.output,
                 )

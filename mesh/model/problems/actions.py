@@ -10,6 +10,7 @@ from dataclasses import replace
 from typing import Any
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.controls import time_span
 from mesh.model.ids import JobId, NodeId, short
 from mesh.model.problems.fix import Action, FixRequest, FixRole, command_line
 from mesh.model.problems.problem import ProblemSubject, SubjectKind
@@ -95,6 +96,10 @@ class JobRef:
         options = ("edit", "--frame-timeout", f"{minutes}m")
         confirm = f"Every frame of this job that takes longer than {plural(minutes, 'minute')} fails, and is tried again."
         return self._button("Limit Frame Time", options, "change", {"frame_timeout": minutes * 60}, confirm)
+
+    def allow_frame_time(self, seconds: int) -> Action:
+        options = ("edit", "--frame-timeout", time_span(seconds))
+        return self._button("Allow More Time", options, "change", {"frame_timeout": seconds})
 
     def give_up_machine(self, node: NodeId) -> Action:
         """Exclude the machine from this job, which interrupts its frame."""

@@ -536,5 +536,6 @@ class RenderExecutor:
                     scene=running.scene,
                     card_full=news.card_full,
                     no_room=news.no_room,
+                    timeout=news.timeout,
                 )
             )

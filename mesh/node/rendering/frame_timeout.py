@@ -33,7 +33,10 @@ class FrameTimeouts:
             if not 0 < (timeout := self._timeout_of(attempt)) <= seconds:
                 continue
             if not is_loading:
-                host.abort(f"it took longer than the frame timeout of {time_span(timeout)}. {_ADVICE}")
+                host.abort(
+                    f"it took longer than the frame timeout of {time_span(timeout)}. {_ADVICE}",
+                    timeout=timeout,
+                )
             elif seconds >= MIN_LOAD_SECONDS:
                 host.abort(
                     f"the scene was still loading after {time_span(seconds)}, and the job has a frame timeout. "

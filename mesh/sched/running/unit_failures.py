@@ -102,7 +102,15 @@ class UnitFailures:
             core.effects.append(Pin(job.id, event.log))
         epoch = failures.epoch_of(unit.frame)
         fact = FailureFact(
-            unit, reason, event.log, retryable, epoch, needs, event.no_room, card_full=event.card_full
+            unit,
+            reason,
+            event.log,
+            retryable,
+            epoch,
+            needs,
+            event.no_room,
+            card_full=event.card_full,
+            timeout=event.timeout,
         )
         if missing := _reportable(event.missing):
             fact = replace(fact, missing=missing, scene=event.scene)

@@ -42,7 +42,14 @@ class FrameEvidence:
             return status
         sheet = self._sheet(job.id)
         ledger = sheet.ledger
-        state = job, len(ledger.changes), len(ledger.thumbnails), status.frames_failed, status.frames_flagged
+        state = (
+            job,
+            len(ledger.changes),
+            len(ledger.thumbnails),
+            status.frames_failed,
+            status.frames_flagged,
+            status.frame_timeout,
+        )
         if job.id not in self._known or self._known[job.id][0] != state:
             self._known[job.id] = state, self._failed(job, status, sheet), self._flagged(job, sheet)
         _, failed, flagged = self._known[job.id]
@@ -54,14 +61,18 @@ class FrameEvidence:
     def _failed(self, job: JobRef, status: JobStatus, sheet: Sheet) -> Problem | None:
         tried_on: dict[int, set[NodeId]] = {}
         errors: Counter[str] = Counter()
+        timeouts: set[int] = set()
         for attempt in self._node.jobs.attempts(job.id, None):
             if not attempt.forgiven and sheet.ledger.has_failed(attempt.unit.frame):
                 tried_on.setdefault(attempt.unit.frame, set()).add(attempt.node)
+                timeouts.add(attempt.timeout)
                 if attempt.failure:
                     errors[attempt.failure] += 1
         count = len(tried_on)
         if not count or count != status.frames_failed:  # this node may know only the totals
             return None
+        if min(timeouts) and 0 < status.frame_timeout <= max(timeouts):
+            return kinds.frames_timed_out(job, count=count, timeout=max(timeouts))
         # Sorting makes every machine quote the same one of equally common errors.
         error = max(sorted(errors), key=errors.__getitem__, default="")
         is_only_error = len(errors) == 1

@@ -45,6 +45,16 @@ def _wait_until_error_is_quoted(lab: Lab, job: str) -> None:
     until(is_quoted, lab.client().problems)
 
 
+@case(kinds.frames_timed_out)
+def a_frame_exceeds_the_timeout(lab: Lab) -> Situation:
+    lab.break_frames(2)
+    job = lab.submit("--frame-timeout", "30s", hangs=True)
+    lab.wait_for_state(job, JobState.FAILED)
+    problem = wait_for_problem(lab, job, kinds.frames_timed_out.name)
+    assert problem.fixes[0].arguments[-2:] == ("--frame-timeout", "2m")
+    return Situation(job, prepare=lab.break_frames)
+
+
 FAULTY = "faulty"
 _GOOD = ImageStatistics(bytes([128]) * CELL_BYTES, 200, 0)
 _BLACK = ImageStatistics(bytes(CELL_BYTES), 0, 0)

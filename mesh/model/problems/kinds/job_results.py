@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 
+from mesh.model.controls import MAX_TIMEOUT, time_span
 from mesh.model.frames import parse_frames
 from mesh.model.ids import NodeId
 from mesh.model.previews import FrameFlag
@@ -19,14 +20,32 @@ from mesh.model.words import duration, listed, plural
 
 _PROPOSED_HOURS = 12
 _MAX_NAMED = 3
+_TIMEOUT_FACTOR = 4
+_SUBMIT_AGAIN = advice(
+    "If the scene is at fault, fix it and submit it again, because this job keeps the old scene"
+)
 
 
 @kind("job-frames-failed", Outlook.NEEDS_PERSON, Topic.FRAMES)
 def frames_failed(job: JobRef, *, count: int, error: str = "", is_only_error: bool = True) -> Words:
     """Frames have failed at every attempt, and are not tried again. `error` is the most common one, if it is known."""
     frames = plural(count, "frame")
-    fixes = (job.retry().offer("Try again"), job.logs().offer("See why"))
+    fixes = (job.retry().offer("Try again"), job.logs().offer("See why"), _SUBMIT_AGAIN)
     return Words(f"{frames} failed", f"{frames} failed{_quoted(error, is_only_error)}", fixes)
+
+
+@kind("job-frames-timed-out", Outlook.NEEDS_PERSON, Topic.FRAMES)
+def frames_timed_out(job: JobRef, *, count: int, timeout: int) -> Words:
+    """Every attempt at the failed frames was ended by the frame timeout, which has not been raised since. It is in seconds."""
+    frames, longer = plural(count, "frame"), min(_TIMEOUT_FACTOR * timeout, MAX_TIMEOUT)
+    fixes = (
+        job.allow_frame_time(longer).offer("Allow more time"),
+        job.retry().offer("Then try again"),
+        job.logs().offer("If the renderer may hang, see its output"),
+    )
+    took = "it took" if count == 1 else "they took"
+    sentence = f"{frames} failed, because {took} longer than the frame timeout of {time_span(timeout)}"
+    return Words(f"{frames} timed out", sentence, fixes)
 
 
 @kind("job-frames-failed-on-machine", Outlook.NEEDS_PERSON, Topic.FRAMES)
@@ -50,7 +69,7 @@ def frames_failed_everywhere(
     failed = f"{plural(count, 'frame')} failed"
     fixes = (
         job.logs().offer("See why"),
-        advice("If the scene is at fault, fix it and submit it again"),
+        _SUBMIT_AGAIN,
         job.retry().offer("If a machine or a server was at fault, fix that and try again"),
     )
     sentence = f"{failed} on {_few(machines)}{_quoted(error, is_only_error)}"
