@@ -77,6 +77,14 @@ def test_the_output_decides_if_the_status_says_nothing(last_line, expected):
     assert expected in message if expected else message == "It failed."
 
 
+@pytest.mark.parametrize(("cause", "line"), [(ExitCause.MEMORY, ""), (ExitCause.ERROR, "std::bad_alloc")])
+def test_a_lack_of_memory_names_the_limit_and_the_command_that_raises_it(cause, line, monkeypatch):
+    monkeypatch.setattr("mesh.system.resources.machine_memory", lambda: 2_000_000_000)
+    message = explain_failure("own", "It failed.", cause, [line], [], is_sandboxed=True, has_lost_files=False)
+    assert "may use 2.0 GB" in message
+    assert "`mesh machine set NODE --memory SIZE`" in message
+
+
 def test_a_blender_that_was_killed_in_its_test_is_not_sent_out_of_the_sandbox(tmp_path):
     program = tmp_path / "blender"
     program.write_text("#!/bin/sh\nkill -KILL $$\n")

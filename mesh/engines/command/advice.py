@@ -12,6 +12,8 @@ from collections.abc import Sequence
 from mesh.engines.file_map import first_few
 from mesh.engines.support.exit_status import ExitCause
 from mesh.model.bounds import cut_to_bytes
+from mesh.model.words import size
+from mesh.system import resources
 
 _DENIED = r"(permission denied|not permitted|access is denied|EACCES|EPERM)"
 _NO_DISPLAY = (
@@ -51,7 +53,6 @@ _NO_MEMORY = re.compile(
     re.VERBOSE,
 )
 _MEMORY_LINES = 5
-_MEMORY_ADVICE = "It probably ran out of memory. Render it on a machine with more memory, or raise that node's `memory` limit."
 _HARMLESS = re.compile(r"/povray\.conf\b|/locale\.alias\b|/etc/gnutls/")
 """Programs also try these in a successful run."""
 _MAX_LINE = 500
@@ -86,15 +87,25 @@ def explain_failure(
 
     A launcher may hide how its renderer ended, so the last lines of output count as well as the exit status.
     """
-    if cause in (ExitCause.MEMORY, ExitCause.PROCESSOR):
+    if cause is ExitCause.MEMORY:
+        return f"{cut_to_bytes(reason, _MAX_REASON_BYTES)} {_memory_advice()}"
+    if cause is ExitCause.PROCESSOR:
         return reason  # it names the cause, and any earlier complaint was survived
     if any(_NO_MEMORY.search(line[:_MAX_LINE]) for line in lines[-_MEMORY_LINES:]):
-        return f"{cut_to_bytes(reason, _MAX_REASON_BYTES)} {_MEMORY_ADVICE}"
+        return f"{cut_to_bytes(reason, _MAX_REASON_BYTES)} It probably ran out of memory. {_memory_advice()}"
     if not is_sandboxed:
         return reason
     has_evidence = has_lost_files and not all(map(_HARMLESS.search, refused))
     is_suspect = has_evidence or cause is ExitCause.REFUSAL
     return advice(template, reason, lines, refused, is_suspect=is_suspect, has_ports=has_ports)
+
+
+def _memory_advice() -> str:
+    """It runs in the renderer's process, to which the node's limit looks like the machine's memory."""
+    return (
+        f"Renderers may use {size(resources.machine_memory())} on that machine. Render it on one with more memory, or, if that "
+        "is a limit, raise it with `mesh machine set NODE --memory SIZE`."
+    )
 
 
 def advice(
