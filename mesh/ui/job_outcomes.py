@@ -6,10 +6,13 @@ import time
 
 from mesh.api.bodies.core import JobAction
 from mesh.model.controls import start_in_words
+from mesh.model.problems.kinds.job_data import frames_offline, frames_offline_for_now
 from mesh.model.status import JobState, JobStatus
 from mesh.model.status_problems import ref_of
 from mesh.model.words import plural
 from mesh.ui.job_commands import job_command, open_command
+
+_FOR_OFFLINE_NODES = (frames_offline.name, frames_offline_for_now.name)
 
 
 def action_outcome(action: JobAction, job: JobStatus) -> str:
@@ -34,7 +37,9 @@ def _again(job: JobStatus) -> str:
         return "is tried again on the machines that had given it up."
     if not job.frames_failed:
         return "has no failed frames, and no longer waits for offline nodes."
-    return f"is retrying {plural(job.frames_failed, 'failed frame')}, and no longer waits for offline nodes."
+    waited = any(problem.kind in _FOR_OFFLINE_NODES for problem in job.problems)
+    also = ", and no longer waits for offline nodes" if waited else ""
+    return f"is retrying {plural(job.frames_failed, 'failed frame')}{also}."
 
 
 def _resumed(job: JobStatus) -> str:
