@@ -14,7 +14,7 @@ from mesh.api.errors import NoNode
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
 from mesh.engines.sandbox.launch import node_environment
-from mesh.errors import ExitCode, MeshError, NotMounted, joined, marked
+from mesh.errors import ExitCode, MeshError, NotMounted, joined, marked, marks_of
 from mesh.jobs.files.sending import is_out_of_space, is_temporary_failure
 from mesh.jobs.planning.caller import Caller, StoredRequest
 from mesh.jobs.planning.clashes import ReadsOldFrames
@@ -172,6 +172,8 @@ def _blocker_of(error: MeshError) -> Blocker:
         return Blocker(
             BlockerKind.DISK_SPACE, f"{message}. It also starts once other jobs have freed enough disk space"
         )
+    if any(part.option for one in error.each for part in marks_of(reason_to_wait(one))):
+        message += ". To add an option, cancel this job and submit it again"
     return Blocker(BlockerKind.ERROR, message)
 
 

@@ -134,6 +134,18 @@ def a_file_has_the_name_of_a_requests_folder(lab: Lab) -> Situation:
     return Situation(job, otherwise=folder.unlink)
 
 
+@case(kinds.cannot_start)
+def an_old_frame_is_in_a_requests_way(lab: Lab) -> Situation:
+    job, scene = request(lab)
+    old = lab.folder / "out" / scene.parent.name / f"{scene.parent.name}.0001.png"
+    old.parent.mkdir(parents=True, exist_ok=True)
+    old.touch()
+    scene.write_text("1")
+    problem = wait_for_problem(lab, job, kinds.cannot_start.name)
+    assert problem.sentence.endswith("To add an option, cancel this job and submit it again")
+    return Situation(job, otherwise=old.unlink)
+
+
 @case(kinds.refused)
 def the_job_before_an_update_is_deleted(lab: Lab) -> Situation:
     first = lab.submit("--paused")
