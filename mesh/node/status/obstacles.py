@@ -42,11 +42,10 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
             )
         case Obstacle.ENGINE if manifest.engine == "command":
             # A machine that was started with --no-render announces no template, although it may have this one.
-            template, does = manifest.build.partition(" ")[0], "does" if singular else "do"
-            return f"{who} {does} not render or {does} not offer the command template {template}"
+            does = "does" if singular else "do"
+            return f"{who} {does} not render or {does} not offer {_template(manifest.build)}"
         case Obstacle.BUILD if manifest.engine == "command":
-            template = manifest.build.partition(" ")[0]
-            return f"{who} {'does' if singular else 'do'} not offer the command template {template}"
+            return f"{who} {'does' if singular else 'do'} not offer {_template(manifest.build)}"
         case Obstacle.ENGINE:
             verb = "does" if singular else "do"
             return f"{who} {verb} not render with the engine {manifest.engine}"
@@ -89,6 +88,13 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
             return f"{who} {'was' if singular else 'were'} banned for incorrect results"
         case Obstacle.BLOCKED:
             return f"{who} {'is' if singular else 'are'} blocked after failures"
+
+
+def _template(build: str) -> str:
+    """Name the version too, because a machine may have the template with another one."""
+    name, _, version = build.partition(" ")
+    version = version.removeprefix("shipped").removeprefix("+")  # that marks an included template
+    return f"version {version} of the command template {name}" if version else f"the command template {name}"
 
 
 def lacking_features(context: JobContext, view: JobView) -> str:
