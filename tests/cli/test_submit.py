@@ -152,7 +152,9 @@ def test_a_job_that_will_not_start_says_so_when_it_is_left_to_the_mesh(mesh: Mes
 def test_a_job_is_edited_while_it_runs(mesh: Mesh, node: FakeService) -> None:
     mesh("submit", "triangle.gltf", "--detach")
     outcome = mesh("edit", "triangle", "--priority", "4", "--on", "any", "--tags", "")
-    assert outcome.out.endswith("): priority 4.\n")
+    assert outcome.out.endswith(
+        "): it now needs no tags and is not restricted to named nodes. Policy: priority 4.\n"
+    )
     outcome = mesh("exclude", "triangle", "render2")
     assert outcome.out.endswith("): not on render2.\n")
     outcome = mesh("edit", "triangle", "--after", "layout,paint")

@@ -16,6 +16,8 @@ from mesh.cli.shared.misuse import MeshCommand, slips
 from mesh.jobs.spec.options import FIELDS
 from mesh.model.controls import CONTROL_OPTIONS
 from mesh.model.status import JobStatus
+from mesh.model.words import listed, plural
+from mesh.ui.job_commands import job_command
 from mesh.ui.job_facts import treatment
 
 
@@ -169,7 +171,9 @@ def _report(status: JobStatus, change: JobChange, as_json: bool) -> None:
     if as_json:
         print_json(status)
         return
-    click.echo(f"{status.name} ({status.short}): {treatment(status)}.")
+    removed = _removed(change)
+    now = f"it now {listed(removed)}. Policy: {treatment(status)}" if removed else treatment(status)
+    click.echo(f"{status.name} ({status.short}): {now}.")
     if change.first and status.queue is None and (status.awaits_turn or not status.waiting):
         click.echo(
             "Note: it is in no queue with other jobs now. To give it more machines, raise its --priority.",
@@ -179,3 +183,22 @@ def _report(status: JobStatus, change: JobChange, as_json: bool) -> None:
         click.echo("It will go first in its queue once it can run.")
     if status.waiting:
         click.echo(f"Note: {status.waiting}.", err=True)
+    elif status.frames_failed:
+        failed = plural(status.frames_failed, "failed frame")
+        click.echo(f"Note: it still has {failed}; try again with: {job_command(status, 'retry')}", err=True)
+
+
+def _removed(change: JobChange) -> list[str]:
+    """Describe the restrictions that the change removes, because `treatment` lists only those that remain."""
+    removals = (
+        (change.tags == (), "needs no tags"),
+        (change.on == (), "is not restricted to named nodes"),
+        (bool(change.include), f"may use {listed(change.include)}" if change.include else ""),
+        (change.after == (), "waits for no other job"),
+        (change.frames == "", "renders all frames"),
+        (change.scout == 0, "has no scout frames"),
+        (change.frame_timeout == 0, "has no frame timeout"),
+        (change.max_nodes == 0, "has no limit on machines"),
+        (change.start_at in ("", "now", "none"), "has no start time"),
+    )
+    return [words for is_removed, words in removals if is_removed]
