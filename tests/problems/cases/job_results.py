@@ -40,7 +40,7 @@ def _wait_until_error_is_quoted(lab: Lab, job: str) -> None:
     def is_quoted() -> bool:
         errors = [attempt.failure for attempt in lab.client().attempts(job).attempts if attempt.failure]
         sentences = [problem.sentence for problem in status_of(lab, job).problems]
-        return any(f'the error is "{error}"' in text for error in errors for text in sentences)
+        return any(f'the error is "{error.rstrip(".")}"' in text for error in errors for text in sentences)
 
     until(is_quoted, lab.client().problems)
 

@@ -80,7 +80,7 @@ def _quoted(error: str, is_only_error: bool) -> str:
     """The error often has the remedy, such as a memory limit or a licence server, which no rule here could guess."""
     if not error:
         return ""
-    return f'; {"the error" if is_only_error else "the most common error"} is "{error}"'
+    return f'; {"the error" if is_only_error else "the most common error"} is "{error.rstrip(".")}"'
 
 
 @kind("job-frames-flagged", Outlook.NEEDS_PERSON, Topic.FRAMES)
