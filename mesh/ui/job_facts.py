@@ -21,7 +21,7 @@ from mesh.model.status_problems import problem_of
 from mesh.model.verdict import Verdict
 from mesh.model.words import duration, harmless, percent, picture, plural, size
 from mesh.ui.delivered import delivered_cell, is_partly_delivered
-from mesh.ui.job_commands import job_command, open_command
+from mesh.ui.job_commands import finishing_command, job_command, open_command
 from mesh.ui.job_rows import (
     as_shown,
     queue_end,
@@ -139,6 +139,9 @@ def _copies(detail: JobDetail) -> str:
 
 def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) -> str:
     """How many frames were written. The submitting machine also knows which, and checks that they are still there."""
+    finish = finishing_command(job)
+    if job.delivery is DeliveryState.NONE and finish:
+        return f"none; write the frames to the output with: {finish}"
     if job.delivery is DeliveryState.NONE:
         return f"none; fetch the frames with: {open_command(job, 'collect')}" if job.frames_done else "none"
     count = f"{job.frames_delivered} of {job.frames_total}"
@@ -164,6 +167,8 @@ def delivered_text(job: JobStatus, delivery: DeliveryDetail, disk: FilesOnDisk) 
         return text
     if job.doubt and job.verdict is Verdict.RENDERED and job.delivery is DeliveryState.DELIVERED:
         return f"{text}, but {job.verdict_reason}"
+    if finish:
+        return f"{text}; write the other frames with: {finish}"
     if is_partly_delivered(job):
         return f"{text}, but this version lacks other frames of the shot"
     return f"{text} ✓" if job.verdict is Verdict.CURRENT else text

@@ -19,8 +19,9 @@ from mesh.model.kinds import RULES
 from mesh.model.problems.problem import Problem, SubjectKind
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
-from mesh.model.words import duration, listed, percent, plural
+from mesh.model.words import duration, harmless, listed, percent, plural
 from mesh.ui.delivered import delivered_cell
+from mesh.ui.job_commands import finishing_command
 from mesh.ui.job_rows import (
     as_shown,
     below_their_shots,
@@ -225,6 +226,7 @@ def _print_jobs(shown: Sequence[JobStatus]) -> None:
         click.echo(note)
     _print_problems(shown, shows_places=is_terminal)
     _print_machines(shown)
+    _print_unwritten(shown)
     for job in shown:
         if job.reuse_summary and job.verdict not in (Verdict.RESUBMITTED, Verdict.REPLACED):
             click.echo(f"{_names([job])}: {job.reuse_summary}")
@@ -247,6 +249,18 @@ def _print_problems(shown: Sequence[JobStatus], *, shows_places: bool) -> None:
     ]
     print_notices(notice for job in shown for notice in failure_notices(job, _names([job])))
     print_notices(shared_notices(sorted(named, key=lambda pair: pair[1].is_routine)))
+
+
+def _print_unwritten(shown: Sequence[JobStatus]) -> None:
+    """This is no problem, because a user may leave frames in the farm on purpose."""
+    if unwritten := [job for job in shown if finishing_command(job)]:
+        first, *others = unwritten
+        also = f" The same applies to {_names(others)}." if others else ""
+        click.echo(
+            f"{_names([first])}: its frames are rendered, but nothing is writing them to {harmless(first.destination)}. "
+            f"Write them with `{finishing_command(first)}`.{also}",
+            err=True,
+        )
 
 
 def _print_machines(shown: Sequence[JobStatus]) -> None:
