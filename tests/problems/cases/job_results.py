@@ -33,6 +33,7 @@ def a_frame_fails(lab: Lab) -> Situation:
     job = lab.submit()
     lab.wait_for_state(job, JobState.FAILED)
     _wait_until_error_is_quoted(lab, job)
+    assert "submit it again" in status_of(lab, job).problems[0].message
     return Situation(job, prepare=lab.break_frames)
 
 

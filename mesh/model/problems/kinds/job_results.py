@@ -21,16 +21,16 @@ from mesh.model.words import duration, listed, plural
 _PROPOSED_HOURS = 12
 _MAX_NAMED = 3
 _TIMEOUT_FACTOR = 4
-_SUBMIT_AGAIN = advice(
-    "If the scene is at fault, fix it and submit it again, because this job keeps the old scene"
-)
+_SUBMIT_AGAIN = advice("If the scene is at fault, fix it and submit it again")
 
 
 @kind("job-frames-failed", Outlook.NEEDS_PERSON, Topic.FRAMES)
 def frames_failed(job: JobRef, *, count: int, error: str = "", is_only_error: bool = True) -> Words:
     """Frames have failed at every attempt, and are not tried again. `error` is the most common one, if it is known."""
     frames = plural(count, "frame")
-    fixes = (job.retry().offer("Try again"), job.logs().offer("See why"), _SUBMIT_AGAIN)
+    fixes: tuple[Fix, ...] = (job.retry().offer("Try again"), job.logs().offer("See why"))
+    if error:  # it may name a fault of the scene, and a retry renders the stored scene
+        fixes += (_SUBMIT_AGAIN,)
     return Words(f"{frames} failed", f"{frames} failed{_quoted(error, is_only_error)}", fixes)
 
 
