@@ -118,6 +118,8 @@ def update(film: Film, only: str = "", restored: str = "") -> None:
     if not (only or is_stale):
         listed = (job for job in jobs if not (job.folded or job.hidden) and job.name in names)
         listed = (job for job in listed if parse_frames(job.frames)[0] <= film.shots[job.name].length)
+        if film.is_just_moved:  # an update here does not concern the jobs of the old place
+            listed = (job for job in listed if job.destination.startswith(f"{film.folder}/"))
         require(
             (f"{job.name} is still outdated" for job in listed if job.verdict is Verdict.OUTDATED), output
         )
