@@ -191,6 +191,8 @@ class Plan(Generic[Options]):
     """The values that the scene gives to options which a request leaves out, by flag. Stating one changes no result."""
     still_notes: tuple[str, ...] = field(default=(), kw_only=True)
     """Those `notes` that no longer apply if `DependsOnFrames` makes a single frame part of an animation."""
+    required_build: str = field(default="", kw_only=True)
+    """If the submitter's settings ask for one version of the renderer, the only build that may render the job."""
 
 
 # --- in the renderer process ------------------------------------------------------------------------------

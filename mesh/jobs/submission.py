@@ -383,11 +383,26 @@ def job_name(job: JobWish) -> str:
     return name
 
 
-def choose_build(engine: Engine[Any], options: Any, needs: Sequence[str], mesh: MeshStatus) -> str:
+class OtherVersion(NoBuild):
+    """This machine's mesh.toml asks for {required}, but the nodes offer {offered}. Give the template the same `version` here
+    and on the machines that should render, and restart their nodes. `mesh engines` lists the versions of each node."""
+
+    kind = "NoBuild"
+
+
+def choose_build(
+    engine: Engine[Any], options: Any, needs: Sequence[str], mesh: MeshStatus, *, required: str = ""
+) -> str:
     """Chooses the engine's build for a job, among those on nodes that offer what it `needs`. Raises NoBuild.
 
-    If no online node has a suitable build, the job is queued for one that an offline machine has.
+    If no online node has a suitable build, the job is queued for one that an offline machine has. `required` is
+    the plan's `required_build`.
     """
+    if required:
+        if required in known_builds(engine.name, needs, mesh):
+            return required
+        offered = choose_build(engine, options, needs, mesh)
+        raise OtherVersion(engine=engine.name, required=required, offered=offered)
     online = _builds(engine.name, needs, mesh)
     with suppress(NoBuild):
         return engine.choose(options, online)
@@ -459,7 +474,7 @@ def _offline_builds(engine: str, needs: Sequence[str], mesh: MeshStatus) -> tupl
 
 
 def find_build(
-    engine: Engine[Any], options: Any, needs: Sequence[str], client: ApiClient
+    engine: Engine[Any], options: Any, needs: Sequence[str], client: ApiClient, *, required: str = ""
 ) -> tuple[str, MeshStatus]:
     """Like `choose_build`, but waits for nodes that are still detecting their renderers. Also returns the status it
     used, which may lack the jobs.
@@ -467,7 +482,7 @@ def find_build(
     mesh = client.farm_status()
     while True:
         try:
-            return choose_build(engine, options, needs, mesh), mesh
+            return choose_build(engine, options, needs, mesh, required=required), mesh
         except NoBuild:
             if not any(node.exploring for node in mesh.nodes):
                 raise
@@ -501,7 +516,10 @@ def submit(
     Raises NoBuild, UnreadableSceneFile, FileChanged and the node's errors, such as DiskFull.
     """
     client.check(CheckRequest(prepared.terms))
-    build, mesh = find_build(prepared.engine, prepared.plan.options, prepared.plan.needs, client)
+    required = prepared.plan.required_build
+    build, mesh = find_build(
+        prepared.engine, prepared.plan.options, prepared.plan.needs, client, required=required
+    )
     for warning in prepared.warnings_of(build, mesh):
         warn(warning)
     if prepared.plan.picture.device and not _has_here(mesh, Feature.CARDS):

@@ -7,6 +7,7 @@ import re
 import struct
 from fractions import Fraction
 from pathlib import Path
+from types import SimpleNamespace
 from xml.etree import ElementTree
 
 import pytest
@@ -30,11 +31,12 @@ from mesh.jobs.planning.targets import SceneTarget
 from mesh.jobs.planning.wishes import job_wish
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import guess_engine
-from mesh.jobs.submission import JobWish, pending_request, prepare
+from mesh.jobs.submission import JobWish, choose_build, pending_request, prepare
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
 from mesh.model.look import Look
 from mesh.model.provenance import SourceRevision
+from mesh.model.status import NodeState
 from mesh.system import locations
 
 OWN = {"run": ["sh", "{scene}"], "output": ".png"}
@@ -99,6 +101,34 @@ def test_a_shipped_template_is_offered_only_once_it_is_enabled():
     extended = enabled_templates({"mlt": {"env": {"A": "b"}, "read": "/mnt"}})["mlt"]
     assert (extended.run[0], extended.env["A"], extended.grants.read[-1]) == ("/bin/sh", "b", "/mnt")
     assert [build.name for build in Command().builds({"mlt": OWN})] == ["mlt"]
+
+
+def chosen_among(table, *builds):
+    """Return the build of a job that is planned with `table`, in a farm with one node for each of `builds`."""
+    touch("ball.pov")
+    plan = prepared("ball.pov", settings={"povray": table}).plan
+    alive = {"is_me": False, "state": NodeState.ALIVE, "exploring": False}
+    nodes = [SimpleNamespace(builds=[("command", build, ())], **alive) for build in builds]
+    farm = SimpleNamespace(nodes=nodes, offline_renderers=(), downloadable_renderers=())
+    return choose_build(Command(), plan.options, plan.needs, farm, required=plan.required_build)
+
+
+@pytest.mark.parametrize(
+    ("table", "builds", "expected"),
+    [
+        (OWN | {"version": "2"}, ["povray 1", "povray 1", "povray 2"], "povray 2"),
+        ({"version": "2"}, ["povray shipped", "povray shipped+2"], "povray shipped+2"),
+        (OWN, ["povray 1"], "povray 1"),
+        ({}, ["povray shipped+2"], "povray shipped+2"),
+    ],
+)
+def test_a_job_gets_the_version_of_the_submitters_template(table, builds, expected):
+    assert chosen_among(table, *builds) == expected
+
+
+def test_a_job_is_refused_if_the_nodes_have_only_another_version_of_its_template():
+    with pytest.raises(NoBuild, match="asks for povray 2, but the nodes offer povray 1"):
+        chosen_among(OWN | {"version": "2"}, "povray 1")
 
 
 def test_a_job_prefers_the_kind_of_template_that_it_was_planned_with():

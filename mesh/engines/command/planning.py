@@ -13,7 +13,14 @@ from pathlib import Path, PurePath
 
 from mesh.config.node_files import node_file_test
 from mesh.engines.command.document_paths import plain_path
-from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, template_name
+from mesh.engines.command.options import (
+    SHIPPED_VERSION,
+    BadArguments,
+    Options,
+    animation_of,
+    chosen,
+    template_name,
+)
 from mesh.engines.command.scenes import has_frames, scan_scene
 from mesh.engines.command.scenes.povray import may_search
 from mesh.engines.command.scenes.scan import SceneScan
@@ -174,6 +181,7 @@ def plan_job(wish: Wish[Options]) -> Plan[Options]:
             | take_inventory([*(one for one in folders if is_inside(project, one)), *libraries]),
         ),
         generated=generated,
+        required_build="" if template.version in ("", SHIPPED_VERSION) else f"{name} {template.version}",
         originals=(scene, *map(Path, scan.files)) if template.scan or template.whole else (),
         patterns=(*(_place(scene, pattern) for pattern in wish.options.extra), *scan.patterns),
     )
