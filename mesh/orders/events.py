@@ -59,6 +59,8 @@ class Whereabouts:
     cards: tuple[str, ...] = ()
     memory: int = 0
     """In MiB."""
+    unlimited_memory: int = 0
+    """As in `MachineProfile`."""
 
 
 @dataclass(frozen=True, slots=True)

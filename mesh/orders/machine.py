@@ -78,6 +78,7 @@ class Orders:
         self._where = ev.Whereabouts(before.site, before.adapters)
         self._refused, self._engines = before.refused, before.all_engines
         self._cards, self._memory = before.cards, before.memory
+        self._unlimited_memory = before.unlimited_memory
         self._installs = InstallQueue(before.installs, self.local.applied)
         self._auto_install = ev.AutoInstallChanged(before.auto_install, before.processor)
         self._unix_ms: int | None = None
@@ -120,6 +121,7 @@ class Orders:
                 self._where = ev.Whereabouts(site, adapters or self._where.adapters)
                 if engines is not None:
                     self._engines, self._cards, self._memory = engines, event.cards, event.memory
+                    self._unlimited_memory = event.unlimited_memory
                 self._publish(now)
             case InstallReport() | ev.AutoInstallChanged():
                 self._on_install(event, now)
@@ -273,6 +275,7 @@ class Orders:
             processor=self._auto_install.processor,
             cards=self._cards,
             memory=self._memory,
+            unlimited_memory=self._unlimited_memory,
         )
 
     def _save(self) -> None:

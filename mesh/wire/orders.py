@@ -124,6 +124,8 @@ class MachineProfile(Extensible):
     """As in `NodeStatus`."""
     memory: Annotated[int, Range(0, 2**63 - 1)] = added(0)
     """Its memory for rendering in MiB, or 0 if it is unknown."""
+    unlimited_memory: Annotated[int, Range(0, 2**63 - 1)] = added(0)
+    """If a setting limits `memory`, the MiB that it would have without that. Otherwise 0."""
 
     @property
     def all_engines(self) -> tuple[EngineBuild, ...]:

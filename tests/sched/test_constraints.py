@@ -244,9 +244,9 @@ def test_a_job_for_a_site_that_is_out_of_reach_is_not_to_be_sent_elsewhere() -> 
 def test_a_job_on_a_desk_alone_says_that_nobody_renders() -> None:
     bench = desk()
     job = bench.submit(manifest())
-    assert sentence(bench, job).startswith("no online machine can render it: none of them renders;")
+    assert sentence(bench, job).startswith("no render machine is online;")
     bench.tell(PeerUp(replace(FIT, engines=())))
-    assert sentence(bench, job).startswith("no online machine can render it: none of them renders;")
+    assert sentence(bench, job).startswith("no render machine is online;")
 
 
 def test_a_machine_that_renders_nothing_is_not_counted_as_lacking_something() -> None:

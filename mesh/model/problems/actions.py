@@ -200,6 +200,22 @@ def lift_schedules(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
     )
 
 
+def lift_memory_limits(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+    ids = [node.hex() for node in nodes]
+    confirm = (
+        "Renderers may then use all memory of the machines, also for other jobs, until you set a limit again."
+    )
+    return Action(
+        "lift-memory-limits",
+        "Allow All Memory",
+        ("machine", "set", *map(short, nodes), "--memory", "0"),
+        FixRole.ADMIN,
+        FixRequest("/v1/machines/set", {"names": ids, "settings": {"memory": "0"}}, confirm),
+        where="" if may_manage else _ADMINS,
+        nodes=tuple(ids),
+    )
+
+
 def free_machine(where: str = "") -> Action:
     """Only a machine's own user can end `mesh busy`, so `where` names that machine unless it is this one."""
     return Action("free", "Free This Machine", ("free",), FixRole.WORKER, FixRequest("/v1/free"), where=where)

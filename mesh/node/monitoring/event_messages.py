@@ -29,7 +29,7 @@ from mesh.wire.roster import Deed, Statement
 
 _HOW_DOWN = {
     gossip.DownReason.DEAD: "died: it stopped answering",
-    gossip.DownReason.LEFT: "left the mesh",
+    gossip.DownReason.LEFT: "was stopped",
     gossip.DownReason.REPLACED: "restarted",
     gossip.DownReason.REMOVED: "was removed by an admin",
     gossip.DownReason.LOST: "was forgotten: it has been unreachable for too long",

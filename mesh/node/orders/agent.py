@@ -27,6 +27,7 @@ from mesh.node.rendering.executor import RenderExecutor
 from mesh.node.writes import BackgroundWrites
 from mesh.orders import events as ev
 from mesh.sites.events import ReachChanged
+from mesh.system import resources
 from mesh.wire.gossip import MAX_BUILDS, EngineBuild
 from mesh.wire.orders import Adapter, MachineOrder, MachineProfile, SavedOrders
 
@@ -194,7 +195,9 @@ class OrderAgent:
             site, memory = (me.meta.site, me.meta.memory) if me else ("", 0)
             if second % ADAPTER_SECONDS == 0 or (engines, cards, memory) != published:
                 published = engines, cards, memory
-                self._feed(ev.Whereabouts(site, self._adapters(), engines, cards, memory))
+                whole = resources.physical_memory() >> 20
+                unlimited = whole if 0 < memory < whole else 0
+                self._feed(ev.Whereabouts(site, self._adapters(), engines, cards, memory, unlimited))
             if second % RESTING_SAMPLE_SECONDS == 0 or self._rendering.is_working():
                 self._sample_due.set()
             await trio.sleep(1)

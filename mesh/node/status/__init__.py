@@ -8,6 +8,7 @@ network_problems  why members and sites do not answer
 job_problems    the problems of one job, from the next five
 wait_reasons    the problem that keeps a job from progressing
 machine_waits   that problem, if no machine can render the job now (`obstacles` has the words for each reason)
+machine_limits  the machines that only a memory limit or a reservation keeps from a job
 turns           that problem, if other jobs go first
 undelivered     why another machine is not writing a job's frames
 stalls          frames that show no progress

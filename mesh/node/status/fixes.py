@@ -179,7 +179,9 @@ class Fixes:
             if obstacle is Obstacle.FULL and (unwritable := list(filter(self.reasons.unwritable, nodes))):
                 yield advice(f"Make the node's folders on {self.reasons.subject(unwritable)} writable again")
                 nodes = [node for node in nodes if node not in unwritable]
-            if obstacle is Obstacle.SITE and len(self._with(obstacle)) == len(self.groups):
+            if obstacle in (Obstacle.SITE, Obstacle.RESERVED) and len(self._with(obstacle)) == len(
+                self.groups
+            ):
                 continue  # the job's problem has the same advice
             if obstacle is Obstacle.HELD:  # the list has no time for a hold that only a person ends
                 nodes = [node for node in nodes if not self.reasons.lasting_hold(node)]

@@ -70,6 +70,10 @@ class JobContext:
     """Returns a node's `Hold`, or the number of one from a later release."""
     refuses_orders: Callable[[NodeId], bool] = lambda _node: False
     """Returns whether another machine's owner has set `remote_control = false`."""
+    limited: Callable[[JobView], Sequence[NodeId]] = lambda _view: ()
+    """Returns the online machines that would have enough memory for a job without their `memory` setting."""
+    reserved: Callable[[JobView], Sequence[NodeId]] = lambda _view: ()
+    """Returns the online machines that could render a job if it asked for them."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(

@@ -1,4 +1,4 @@
-"""Proposes how to let machines render that are drained, busy or outside their hours."""
+"""Proposes how to let machines render that are drained, busy, outside their hours or limited in memory."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from dataclasses import replace
 from mesh.model.ids import NodeId
 from mesh.model.job_machines import MAX_LISTED
 from mesh.model.machines import Hold
-from mesh.model.problems.actions import free_machine, lift_schedules, resume_machines
+from mesh.model.problems.actions import free_machine, lift_memory_limits, lift_schedules, resume_machines
 from mesh.model.problems.fix import Action, Fix
 from mesh.node.status.job_context import JobContext
 
@@ -36,6 +36,12 @@ def hold_fixes(context: JobContext, nodes: Sequence[NodeId]) -> Iterator[Fix]:
 def resume_action(context: JobContext, nodes: Sequence[NodeId]) -> Action:
     """All of `nodes` must take orders from the same place."""
     return _placed(context, resume_machines(nodes, may_manage=context.manages(nodes[0])), nodes[0])
+
+
+def memory_fix(context: JobContext, nodes: Sequence[NodeId]) -> Fix:
+    chosen = _ordered_together(context, sorted(nodes, key=context.node_name))
+    lift = _placed(context, lift_memory_limits(chosen, may_manage=context.manages(chosen[0])), chosen[0])
+    return lift.offer(f"Lift the limit on {context.subject(chosen)}")
 
 
 def _ordered_together(context: JobContext, nodes: list[NodeId]) -> list[NodeId]:

@@ -16,7 +16,7 @@ from mesh.model.sites import is_in
 from mesh.model.status import JobState
 from mesh.model.words import listed
 from mesh.node.status.job_context import MAX_NAMED, JobContext
-from mesh.node.status.machine_holds import hold_fixes, resume_action
+from mesh.node.status.machine_holds import hold_fixes, memory_fix, resume_action
 from mesh.node.status.network_problems import reaching_advice
 from mesh.node.status.obstacles import (
     best_remedies,
@@ -86,6 +86,13 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
         named = [replaced.get(node, node) for node in view.on if not context.removed(node)]
         allow = job.restrict_to(list(dict.fromkeys(named)))
         return kinds.machine_reinstalled(job, allow, machine=context.node_name(old))
+    if Obstacle.MEMORY in obstacles and (limited := context.limited(view)):
+        return kinds.memory_limited(
+            job,
+            memory_fix(context, limited),
+            machines=context.subject(limited),
+            gigabytes=gigabytes(view.memory),
+        )
     offline = {node: memory for node, memory in context.offline(view).items() if node not in replaced}
     too_small = [node for node, memory in offline.items() if 0 < memory < view.memory]
     if suitable := [node for node in offline if node not in too_small]:

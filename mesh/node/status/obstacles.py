@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from dataclasses import replace
 
 from mesh.engines.contract import NoBuild
 from mesh.engines.options import unpack
@@ -21,8 +22,8 @@ from mesh.sched.view_types import JobView, Obstacle
 
 
 def why_stranded(context: JobContext, view: JobView) -> str:
-    """Return the text that follows `no online machine can render it:`."""
-    return obstacle_list(context, view, view.waits.obstacles) or "none of them renders"
+    """Return the text that follows `no online machine can render it:`. It is empty if no render machine is online."""
+    return obstacle_list(context, view, view.waits.obstacles)
 
 
 def obstacle_list(context: JobContext, view: JobView, kept_out: Iterable[tuple[Obstacle, int]]) -> str:
@@ -127,6 +128,9 @@ def best_remedies(context: JobContext, view: JobView) -> tuple[Fix, ...]:
     if Obstacle.NODES in kept_out:
         return (allow_any_machine(job),)
     if Obstacle.RESERVED in kept_out:
+        if reserved := sorted(context.reserved(view), key=context.node_name)[:MAX_LISTED]:
+            ask = replace(job.restrict_to(reserved), label="Use Reserved Machines")
+            return (ask.offer(f"Ask for {context.subject(reserved)}"),)
         return (job.command("edit", "--on", "NODE", asks="NODE").offer("Choose a reserved machine"),)
     if Obstacle.SITE in kept_out:
         others = ", ".join(site for site in context.sites() if site != view.policy.site)

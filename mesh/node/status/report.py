@@ -34,6 +34,7 @@ from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
 from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
+from mesh.node.status.machine_limits import limited_machines, reserved_machines
 from mesh.node.status.machine_problems import (
     bans,
     diagnosis_of_missed,
@@ -139,6 +140,8 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         diagnosis=cache(partial(diagnosis_of_missed, node)),
         hold_kind=partial(_hold_kind, node),
         refuses_orders=partial(_refuses_orders, node),
+        limited=partial(limited_machines, node),
+        reserved=partial(reserved_machines, node),
         was_full=partial(_was_full, node),
         successors=cache(partial(successors, node)),
     )

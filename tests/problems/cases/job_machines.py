@@ -95,6 +95,32 @@ def the_only_render_machine_is_off_and_too_small(lab: Lab) -> Situation:
     return Situation(job)
 
 
+@case(kinds.memory_limited)
+def the_memory_of_its_only_machine_is_limited(lab: Lab) -> Situation:
+    lab.mesh("machine", "set", RACK, "--memory", "300MB", on=RACK)
+    time.sleep(SETTLE_SECONDS)
+    lab.is_spent = True
+    return Situation(lab.submit("--memory", "400 MB"), seen_on=RACK)
+
+
+@case(kinds.memory_limited)
+def the_settings_file_of_its_only_machine_limits_the_memory(lab: Lab) -> Situation:
+    restart_with(lab, RACK, "[machine]\nmemory = '300 MB'")
+    time.sleep(SETTLE_SECONDS)
+    return Situation(lab.submit("--memory", "400 MB"))
+
+
+@case(kinds.no_machine)
+def its_only_machine_is_reserved(lab: Lab) -> Situation:
+    edit_settings(lab, RACK, first="exclusive = true")
+    restart(lab, RACK)
+    time.sleep(SETTLE_SECONDS)
+    job = lab.submit()
+    assert wait_for_problem(lab, job, kinds.no_machine.name).fixes[0].text == f"Ask for {RACK}"
+    assert lab.mesh("show", job).count("--on") == 1
+    return Situation(job)
+
+
 @case(kinds.machines_removed)
 def restricted_to_a_machine_that_is_removed(lab: Lab) -> Situation:
     job = lab.submit("--paused", on=RACK)

@@ -22,9 +22,11 @@ def no_machine(job: JobRef, remedies: tuple[Fix, ...], *, reasons: str) -> Words
     start = advice(
         "Or start a machine that can render it" if remedies else "Start a machine that can render it"
     )
-    return Words(
-        "No machine can render it", f"no online machine can render it: {reasons}", (*remedies, start)
-    )
+    return Words("No machine can render it", _none_online(reasons), (*remedies, start))
+
+
+def _none_online(reasons: str) -> str:
+    return f"no online machine can render it: {reasons}" if reasons else "no render machine is online"
 
 
 @kind("job-too-large", Outlook.NEVER, Topic.WAITING)
@@ -40,17 +42,28 @@ def too_large(job: JobRef, *, reasons: str, memory_bytes: int, is_measured: bool
     )
 
 
+@kind("job-memory-limited", Outlook.NEEDS_PERSON, Topic.WAITING)
+def memory_limited(job: JobRef, lift: Fix, *, machines: str, gigabytes: str) -> Words:
+    """Some machines have the memory that the job needs, but their `memory` setting does not let renderers use it."""
+    sentence = (
+        f"it needs {gigabytes} GB of memory, and a setting limits renderers to less than that on {machines}"
+    )
+    return Words("A memory limit is too low for it", sentence, (lift,))
+
+
 @kind("job-machines-off", Outlook.NEEDS_PERSON, Topic.WAITING)
 def machines_off(
     job: JobRef, remedies: tuple[Fix, ...], *, reasons: str, machines: str, full: str = ""
 ) -> Words:
     """Only machines that are off can render the job. `full` names those whose disks were full when they were last seen."""
-    sentence = f"no online machine can render it: {reasons}; it continues when {machines} is back"
+    sentence = f"{_none_online(reasons)}; it continues when {machines} is back"
     if full:
         sentence = f"{sentence}; {full} had no disk space when last seen"
         start = advice(f"Free some space on {full}, and start {machines}")
     else:
-        start = advice(f"Start {machines}, and read its node's log if it does not come back")
+        start = advice(
+            marked("Start {machines}. If it is on already, run `mesh join` there", machines=machines)
+        )
     return Words(f"Offline: {machines}", sentence, (start, *remedies))
 
 
