@@ -50,6 +50,7 @@ from mesh.scenes.pack import SceneFile as LocalFile
 from mesh.scenes.pack import SceneNames, gather
 from mesh.system import paths as system_paths
 
+_MAX_NAMED = 3
 _OLDER_NODE = "the node on this machine still runs an older release. Restart it"
 
 
@@ -383,6 +384,13 @@ def job_name(job: JobWish) -> str:
     return name
 
 
+class NoMachineRenders(NoBuild):
+    """No node has the renderer {engine}, because no machine of this mesh renders. Invite a machine that does. If {machines}
+    was set not to render and should, run `mesh leave` and `mesh join --render` there."""
+
+    kind = "NoBuild"
+
+
 class OtherVersion(NoBuild):
     """This machine's mesh.toml asks for {required}, but the nodes offer {offered}. Give the template the same `version` here
     and on the machines that should render, and restart their nodes. `mesh engines` lists the versions of each node."""
@@ -409,12 +417,25 @@ def choose_build(
     try:
         return engine.choose(options, known_builds(engine.name, needs, mesh))
     except NoBuild:
+        _check_any_renders(engine.name, mesh)
         if not needs:
             raise
         engine.choose(options, known_builds(engine.name, (), mesh))
         raise unmet_needs(
             engine, options, needs, lambda some: known_builds(engine.name, some, mesh)
         ) from None
+
+
+def _check_any_renders(engine: str, mesh: MeshStatus) -> None:
+    """Installing a renderer does not help if all machines are set not to render. Raises NoMachineRenders."""
+    if (
+        mesh.nodes
+        and not mesh.offline_renderers
+        and not any(node.slots or node.builds for node in mesh.nodes)
+    ):
+        names = sorted(node.name for node in mesh.nodes)
+        machines = " or ".join(names) if len(names) <= _MAX_NAMED else "one of them"
+        raise NoMachineRenders(engine=engine, machines=machines) from None
 
 
 def unmet_needs(

@@ -85,3 +85,18 @@ def test_a_command_does_not_render_by_itself_where_nothing_is_to_be_rendered(
     outcome = mesh("join", "--solo")
     assert outcome.code == ExitCode.REFUSED
     assert "Start one with `mesh join`" in outcome.err
+
+
+def test_a_machine_renders_again_without_losing_its_other_options(
+    joined: Callable[..., tuple[NodeConfig, Outcome]],
+) -> None:
+    assert "Using saved options: --name cat --tags gpu,fast;" in joined("--render")[1].out
+    config, _ = joined()
+    assert (config.name, config.tags, config.slots) == ("cat", ("gpu", "fast"), 1)
+
+
+@pytest.mark.usefixtures("joined")
+def test_render_names_what_contradicts_it(mesh: Mesh, home: Paths) -> None:
+    assert mesh("join", "--render", "--no-render").code == ExitCode.USAGE
+    home.config_file.write_text("slots = 0\n")
+    assert "`slots = 0`" in mesh("join", "--render").err

@@ -107,7 +107,7 @@ def chosen_among(table, *builds):
     """Return the build of a job that is planned with `table`, in a farm with one node for each of `builds`."""
     touch("ball.pov")
     plan = prepared("ball.pov", settings={"povray": table}).plan
-    alive = {"is_me": False, "state": NodeState.ALIVE, "exploring": False}
+    alive = {"is_me": False, "state": NodeState.ALIVE, "exploring": False, "slots": 2}
     nodes = [SimpleNamespace(builds=[("command", build, ())], **alive) for build in builds]
     farm = SimpleNamespace(nodes=nodes, offline_renderers=(), downloadable_renderers=())
     return choose_build(Command(), plan.options, plan.needs, farm, required=plan.required_build)
@@ -129,6 +129,14 @@ def test_a_job_gets_the_version_of_the_submitters_template(table, builds, expect
 def test_a_job_is_refused_if_the_nodes_have_only_another_version_of_its_template():
     with pytest.raises(NoBuild, match="asks for povray 2, but the nodes offer povray 1"):
         chosen_among(OWN | {"version": "2"}, "povray 1")
+
+
+def test_a_farm_in_which_no_machine_renders_is_not_told_to_add_the_template():
+    idle = {"is_me": False, "state": NodeState.ALIVE, "exploring": False, "slots": 0, "builds": ()}
+    nodes = [SimpleNamespace(name=name, **idle) for name in ("rack", "desk")]
+    farm = SimpleNamespace(nodes=nodes, offline_renderers=(), downloadable_renderers=())
+    with pytest.raises(NoBuild, match=r"If desk or rack was set not to render.*`mesh join --render`"):
+        choose_build(Command(), Options("povray"), (), farm)
 
 
 def test_a_job_prefers_the_kind_of_template_that_it_was_planned_with():

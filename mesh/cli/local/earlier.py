@@ -76,6 +76,8 @@ def recalled(ctx: click.Context) -> str:
     for option in ctx.command.params:
         if option.name and ctx.get_parameter_source(option.name) is ParameterSource.DEFAULT_MAP:
             value = ctx.params[option.name]
+            if value is False:  # another option has withdrawn it
+                continue
             words += [option.opts[0]] if value is True else [option.opts[0], str(value)]
     return commands.join(words)
 

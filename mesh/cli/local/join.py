@@ -96,6 +96,10 @@ class RendersNothing(MeshError):
     here that could pass the job to others. Start one with `mesh join`, then submit again."""
 
 
+class FileForbidsRendering(MeshError):
+    """--render has no effect, because {file} has `slots = 0`. Remove that line, and run the command again."""
+
+
 class _Checked(click.ParamType[str]):
     """Text that a reader of settings accepts."""
 
@@ -144,6 +148,11 @@ _ENDPOINT = _Checked("HOST:PORT", read_endpoint)
 @click.option("--tags", metavar="A,B", help="Tags that jobs can ask for, such as gpu.")
 @click.option("--threads", type=Whole(0), help="Render threads. Default: one per core.")
 @click.option("--no-render", is_flag=True, help="Only submit and collect; do not render on this machine.")
+@click.option(
+    "--render",
+    is_flag=True,
+    help="Render again after an earlier --no-render, and keep the other saved options.",
+)
 @click.option("--exclusive", is_flag=True, help="Render only for jobs that ask for this node or its tags.")
 @click.option("--listen", metavar="HOST", help="Address to listen on. Default: *, all.")
 @click.option("--port", type=Whole(0, 65535), help="TCP and UDP port; 0 for any. Default: 7401.")
@@ -209,6 +218,7 @@ def join(
     code_file: Path | None,
     at: str | None,
     found: bool,
+    render: bool,
     allow_unconfined: bool | None,
     auto_install: bool | None,
     cluster_worker: bool,
@@ -246,6 +256,10 @@ def join(
     mistakes = slips()
     if _only_answers(ctx) and not mistakes and _answer_node(paths, allow_unconfined, auto_install):
         return
+    if render:
+        if ctx.get_parameter_source("no_render") is ParameterSource.COMMANDLINE:
+            raise click.UsageError("--render cannot be combined with --no-render")
+        described["no_render"] = ctx.params["no_render"] = False
     flags = {**settings_of(described), "headless": headless or None, "control.port": 0 if solo else None}
     if cluster_worker:
         flags = worker_flags(flags)
@@ -260,6 +274,8 @@ def join(
     with mistakes:
         config = load_config(config_file or paths.config_file, flags, _OPTIONS, warnings.append)
     mistakes.tell()
+    if render and not config.slots:
+        raise FileForbidsRendering(file=config_file or paths.config_file)
     if solo and not config.slots and not is_farm_member(paths):
         raise RendersNothing()
     idle_seconds = IDLE_SECONDS if cluster_worker else None

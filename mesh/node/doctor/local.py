@@ -205,7 +205,10 @@ def unusable_engines(
 
 def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:
     if not config.slots:
-        yield passed("engines", "This machine is set not to render.")
+        yield passed(
+            "engines",
+            "This machine is set not to render. To change that, run `mesh leave` and `mesh join --render` on it.",
+        )
         return
     for engine in unusable_engines(config, builds, disabled_engines(paths, config)):
         message = f"[engines.{engine.name}] is set, but no working {engine.name} renderer was found."
