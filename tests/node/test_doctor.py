@@ -229,6 +229,15 @@ def test_a_certificate_near_its_end_is_reported_until_it_is_renewed(paths):
     assert fixes(local.check_certificates(identity.with_certificate(*sign_own(identity, soon)), soon)) == []
 
 
+def test_a_templates_missing_program_is_reported_with_its_path_and_a_command_to_restart(paths):
+    config = with_settings(
+        paths, "name = 'ada'\n[engines.command.vray]\nrun = ['/opt/gone/vray']\noutput = '.png'"
+    )
+    (found,) = (result for result in local.check_engines(paths, config, [BUILTIN]) if result.fix)
+    assert "/opt/gone/vray" in found.message
+    assert "`mesh machine restart ada`" in found.fix
+
+
 def test_a_configured_engine_without_a_working_build_is_reported(paths):
     config = with_settings(paths, "unconfined = true\n[engines.blender]\nprograms = ['/nowhere/blender']")
     assert "`mesh engines install blender" in fixes(local.check_engines(paths, config, [BUILTIN]))[0]

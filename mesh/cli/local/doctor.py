@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 import sys
 from collections import Counter
 from collections.abc import Sequence
@@ -52,6 +53,8 @@ def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bo
         raise BadOption(
             field="--local", reason="it cannot be combined with node names", hint="Use one of them."
         )
+    # Looking for renderers logs what the results report too, and Python prints a warning that has no handler.
+    logging.getLogger("mesh.engines").addHandler(logging.NullHandler())
     paths = Paths.locate()
     config, settings = _check_settings(paths)
     with telling("Checking. This can take half a minute if a machine does not answer."):

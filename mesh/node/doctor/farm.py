@@ -14,14 +14,13 @@ from mesh.gossip.events import Member
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.doctor import CheckResult, Severity, failed, passed, warned
 from mesh.model.features import UNANNOUNCED_RELEASE, Feature
-from mesh.model.problems.kinds.machines import banned
+from mesh.model.problems.kinds.machines import banned, restart_words
 from mesh.model.problems.kinds.network import no_connection
 from mesh.model.problems.problem import Problem
 from mesh.model.status import NodeState, Stage
 from mesh.model.words import listed
 from mesh.node.doctor.clocks import ClockComparison, Offset
 from mesh.node.doctor.findings import merged, result_of
-from mesh.node.doctor.local import RESTART
 from mesh.node.status.network_problems import site_problem
 from mesh.sites.diagnosis import Diagnosis
 from mesh.wire.journal import CheckupAnswer, CheckupLine
@@ -174,7 +173,9 @@ class FarmComparison:
         elif (usual := ports.most_common(1)[0][0]) != answer.discovery_port:
             message = f"It uses UDP port {answer.discovery_port} for discovery, but other nodes use {usual}."
             yield warned(
-                "multicast", message, f"Set `port = {usual}` under [discovery] in mesh.toml, and {RESTART}."
+                "multicast",
+                message,
+                f"Set `port = {usual}` under [discovery] in mesh.toml, and {restart_words(one.member.name)}.",
             )
         elif ports[answer.discovery_port] > 1:
             site = one.member.meta.site
@@ -182,8 +183,9 @@ class FarmComparison:
             result = warned(
                 "multicast",
                 "It hears no beacons from other nodes, so it may not find them when their addresses change.",
-                f"Open UDP port {answer.discovery_port} with `{answer.open_commands[2]}`. If the network drops multicast, "
-                f'add `seeds = ["{write_endpoint(seed.address)}"]` at the top of mesh.toml and {RESTART}.',
+                "If a router is between the machines, or the network drops multicast, "
+                f'add `seeds = ["{write_endpoint(seed.address)}"]` at the top of mesh.toml and {restart_words(one.member.name)}. '
+                f"If it has a firewall, open UDP port {answer.discovery_port} with `{answer.open_commands[2]}`.",
             )
             yield self._quoting(one, result)
 

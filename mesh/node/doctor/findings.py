@@ -23,6 +23,7 @@ _CHECKS = {
     machines.no_renderer.name: ("engines", _WARNING),
     machines.engine_unusable.name: ("engines", _WARNING),
     machines.settings_invalid.name: ("settings", _PROBLEM),
+    machines.settings_changed.name: ("settings", _WARNING),
     machines.service_down.name: ("services", _PROBLEM),
     machines.service_restarted.name: ("services", _WARNING),
     machines.clock_wrong.name: ("clocks", _WARNING),

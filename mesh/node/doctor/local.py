@@ -27,6 +27,7 @@ from mesh.model.alerts import SendResult
 from mesh.model.doctor import CheckResult, failed, passed, warned
 from mesh.model.ids import NodeId
 from mesh.model.problems.kinds import certificates, machines, templates
+from mesh.model.problems.kinds.machines import restart_words
 from mesh.model.words import listed, size
 from mesh.node.doctor.findings import result_of
 from mesh.node.membership.local_member import saved_standing
@@ -39,7 +40,6 @@ from mesh.system.real_paths import real_path
 from mesh.wire.gossip import EngineBuild
 
 _LONG_HOME = 70
-RESTART = "restart the node"
 
 
 def check_machine(
@@ -143,7 +143,7 @@ def check_local_folders(paths: Paths, config: NodeConfig) -> Iterator[CheckResul
         yield warned("disk", message, fix)
     cache = paths.blocks(config.cache)
     if config.cache.folder and diagnostics.is_on_network(nearest_existing(cache)):
-        fix = f"Set `folder` under [cache] in {paths.config_file} to a folder on a local disk, and {RESTART}."
+        fix = f"Set `folder` under [cache] in {paths.config_file} to a folder on a local disk, and {restart_words(config.name)}."
         yield warned("disk", f"The cache {cache} {unsafe}.", fix)
 
 
@@ -161,7 +161,7 @@ def check_path_length(paths: Paths) -> Iterator[CheckResult]:
             f"Paths are limited to {limit} characters, so scenes with deep folders cannot be rendered here."
         )
         fix = (
-            f"Run `{system_paths.ALLOW_LONG_PATHS}`, and {RESTART}. "
+            f"Run `{system_paths.ALLOW_LONG_PATHS}`, and restart the node. "
             "Blender ignores that setting, so for its scenes move the data folder to a shorter path, and set MESH_HOME to it."
         )
         yield warned("disk", message, fix)
@@ -182,12 +182,12 @@ def check_sandbox(paths: Paths, config: NodeConfig) -> CheckResult:
             "sandbox",
             f"{message} That disables {listed(disabled)}.",
             f"{upgrade} {HOW_TO_AGREE} instead, or add `unconfined = true` at the top of "
-            f"{paths.config_file} and {RESTART}.",
+            f"{paths.config_file} and {restart_words(config.name)}.",
         )
     if not confined.whole:
         return warned("sandbox", f"{message} {exposed}", upgrade)
     if turned_off := unsandboxed_renderers(config.engines):
-        fix = f"Unless a graphics card needs it, remove `sandbox = false` from {paths.config_file} and {RESTART}."
+        fix = f"Unless a graphics card needs it, remove `sandbox = false` from {paths.config_file} and {restart_words(config.name)}."
         return warned("sandbox", f"The sandbox is turned off for {listed(turned_off)}. {exposed}", fix)
     return passed("sandbox", message)
 
@@ -212,13 +212,14 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
         return
     for engine in unusable_engines(config, builds, disabled_engines(paths, config)):
         message = f"[engines.{engine.name}] is set, but no working {engine.name} renderer was found."
-        fix = f"Correct the programs in that table of {paths.config_file} and {RESTART}. {engine.how_to_install('')}"
+        fix = f"Correct the programs in that table of {paths.config_file} and {restart_words(config.name)}. {engine.how_to_install('')}"
         yield replace(warned("engines", message, fix.strip()), kind=machines.engine_unusable.name)
     machine = machines.machine_subject(NodeId(b""), config.name)
     for engine in engines():
         for name, program in engine.unusable_templates(config.engines.get(engine.name, {})).items():
             if program:
-                yield result_of(templates.program_missing(machine, template=name, program=program))
+                result = result_of(templates.program_missing(machine, template=name, program=program))
+                yield replace(result, message=result.message + _where_sought(paths, config, engine, name))
     if left_out := limit_problem(config.engines)[0]:
         yield warned("engines", describe_left_out(left_out), LIMIT_REMEDY)
     names = [one.build if one.build.startswith(one.name) else f"{one.name} {one.build}" for one in builds]
@@ -227,6 +228,14 @@ def check_engines(paths: Paths, config: NodeConfig, builds: Sequence[EngineBuild
         movies = "" if codec_version() else " and encodes no movies until you download the encoder"
         limits = f" It runs from the Blender extension, which renders no glTF scenes{movies}."
     yield passed("engines", f"It has {listed(names) or 'no renderer'}.{limits}")
+
+
+def _where_sought(paths: Paths, config: NodeConfig, engine: Engine[Any], template: str) -> str:
+    """The problem names only the program's file, because every view shows it."""
+    table = config.engines.get(engine.name, {}).get(template)
+    if not isinstance(table, dict) or not (run := table.get("run")):
+        return ""
+    return f" {paths.config_file} names it as {run[0]}."
 
 
 def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator[CheckResult]:
@@ -240,7 +249,7 @@ def check_devices(config: NodeConfig, builds: Sequence[EngineBuild]) -> Iterator
     for engine, problem in problems:
         message, _, advice = problem.partition(". ")
         advice = advice and f"{advice.rstrip('.')}."
-        check = f"Once that is corrected, run `mesh engines test` and {RESTART}."
+        check = f"Once that is corrected, run `mesh engines test` and {restart_words(config.name)}."
         is_template = bool(engine.unusable_templates(config.engines.get(engine.name, {})))
         result = warned("devices", f"{message.rstrip('.')}.", f"{advice} {check}".strip())
         yield replace(result, kind=templates.refused.name if is_template else "")
@@ -279,7 +288,7 @@ def check_notify(paths: Paths, config: NodeConfig, results: Sequence[SendResult]
     if isinstance(command, tuple) and command and shutil.which(command[0]) is None:
         errors["the command"] = "its program was not found"
     for destination, error in errors.items():
-        fix = f"Correct it under [notify] in {paths.config_file}, {RESTART}, and run `mesh notify test`."
+        fix = f"Correct it under [notify] in {paths.config_file}, {restart_words(config.name)}, and run `mesh notify test`."
         yield failed("notify", f"Notifications to {destination} fail: {error}.", fix)
     if results and not errors:
         yield passed("notify", f"Notifications go to {listed(result.destination for result in results)}.")

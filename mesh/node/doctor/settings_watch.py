@@ -3,11 +3,13 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from contextlib import suppress
 from pathlib import Path
 
 import trio
 
 from mesh.config.load import load_config
+from mesh.config.settings import NodeConfig
 from mesh.engines.registry import engines
 from mesh.errors import MeshError
 from mesh.model.problems.kinds import machines, templates
@@ -19,6 +21,20 @@ from mesh.node.runtime import Node
 _WHOLE_FILE = "file"
 """The setting that an error names if the file cannot be parsed."""
 _MAX_NAMED = 4
+_READ_AT_START = (
+    "name",
+    "tags",
+    "threads",
+    "slots",
+    "exclusive",
+    "engines",
+    "machine",
+    "site",
+    "listen",
+    "cache",
+    "watch",
+)
+"""The settings that decide what a node renders and where. Commands read some of the others from the file, so those apply at once."""
 
 
 class SettingsWatch:
@@ -26,6 +42,10 @@ class SettingsWatch:
         self._node = node
         self._machine = machines.machine_subject(node.me, node.config.name)
         self._thread = trio.CapacityLimiter(1)
+        self._at_start = node.config
+        """The file as the node has read it. The node's own settings also have the options of `mesh join`."""
+        with suppress(MeshError):
+            self._at_start = load_config(node.paths.config_file)
         self.problems: tuple[Problem, ...] = ()
 
     async def check(self) -> None:
@@ -35,15 +55,26 @@ class SettingsWatch:
             self._node.revision.bump()
 
     def _find(self) -> tuple[Problem, ...]:
-        return (*self._mistakes(self._node.paths.config_file), *self._renderers())
+        return (*self._file_problems(self._node.paths.config_file), *self._renderers())
 
-    def _mistakes(self, file: Path) -> Iterator[Problem]:
+    def _file_problems(self, file: Path) -> Iterator[Problem]:
         try:
-            installed_engines(load_config(file).engines)  # each engine reads its own table
+            config = load_config(file)
+            installed_engines(config.engines)  # each engine reads its own table
         except MeshError as error:
             named = dict.fromkeys(str(mistake.details.get("field", _WHOLE_FILE)) for mistake in error.each)
             settings = tuple(name for name in named if name != _WHOLE_FILE)[:_MAX_NAMED]
             yield machines.settings_invalid(self._machine, settings=settings)
+        else:
+            if changed := self._changed(config):
+                yield machines.settings_changed(self._machine, settings=changed[:_MAX_NAMED])
+
+    def _changed(self, config: NodeConfig) -> tuple[str, ...]:
+        return tuple(
+            name
+            for name in _READ_AT_START
+            if getattr(config, name) not in (getattr(self._at_start, name), getattr(self._node.config, name))
+        )
 
     def _renderers(self) -> Iterator[Problem]:
         node, config = self._node, self._node.config

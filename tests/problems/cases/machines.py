@@ -199,6 +199,12 @@ def a_key_of_a_template_is_misspelt(lab: Lab) -> Situation:
     return Situation(id_of(lab, DESK), otherwise=correct)
 
 
+@case(kinds.settings_changed)
+def a_template_is_added_while_the_node_runs(lab: Lab) -> Situation:
+    edit_settings(lab, RACK, last="[engines.command.copy]\nrun = ['cp', '{output}']\noutput = '.png'")
+    return Situation(id_of(lab, RACK), seen_on=RACK, otherwise=lambda: restart(lab, RACK))
+
+
 @case(templates.program_missing)
 def the_program_of_a_template_is_misspelt(lab: Lab) -> Situation:
     correct = restart_with(lab, RACK, "[engines.command.copy]\nrun = ['ccp', '{output}']\noutput = '.png'")

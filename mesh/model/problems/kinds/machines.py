@@ -8,7 +8,7 @@ from __future__ import annotations
 from mesh.errors import marked
 from mesh.model.ids import NodeId, short
 from mesh.model.problems.actions import JobRef, look_at
-from mesh.model.problems.fix import Action, Fix, FixRequest, FixRole, advice
+from mesh.model.problems.fix import Action, Fix, FixRequest, FixRole, advice, command_line
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.problem import Outlook, ProblemSubject, SubjectKind
 from mesh.model.words import duration, listed, plural, size
@@ -40,6 +40,11 @@ def removal(machine: ProblemSubject, *, may_manage: bool) -> Action:
         where="" if may_manage else "an admin node",
         nodes=(machine.id,),
     )
+
+
+def restart_words(name: str) -> str:
+    """The end of an advice that changes a machine's settings. The command works on that machine, and on an admin's."""
+    return marked("restart the node with `{command}`", command=command_line(("machine", "restart", name)))
 
 
 def _with_finding(sentence: str, finding: str) -> str:
@@ -135,7 +140,7 @@ def no_renderer(machine: ProblemSubject) -> Words:
 def engine_unusable(machine: ProblemSubject, *, engine: str) -> Words:
     """This machine's settings name a renderer that is missing or cannot start."""
     sentence = f"[engines.{engine}] is set, but no working {engine} renderer was found"
-    correct = advice("Correct the programs in that table of mesh.toml, and restart the node")
+    correct = advice("Correct the programs in that table of mesh.toml, and " + restart_words(machine.name))
     return Words(f"Cannot start {engine}", sentence, (correct, examine(machine).offer("See the details")))
 
 
@@ -146,6 +151,17 @@ def settings_invalid(machine: ProblemSubject, *, settings: tuple[str, ...]) -> W
     sentence = f"its mesh.toml has a mistake{place}, so its node would not start again"
     reason = look_at("doctor", "--local").offer(f"See the reason on {machine.name}")
     return Words("Mistake in mesh.toml", sentence, (advice("Correct mesh.toml"), reason))
+
+
+@kind("machine-settings-changed", Outlook.NEEDS_PERSON)
+def settings_changed(machine: ProblemSubject, *, settings: tuple[str, ...]) -> Words:
+    """This machine's mesh.toml has changed since its node started, in settings that the node reads only then."""
+    sentence = f"its node does not use the changes to {listed(settings)} in its mesh.toml yet"
+    return Words(
+        "Needs a restart for new settings",
+        sentence,
+        (advice("To apply them, " + restart_words(machine.name)),),
+    )
 
 
 def _service_advice(*, is_bug: bool) -> str:
