@@ -31,11 +31,14 @@ def job_machines(
         if group.obstacle is None:
             continue
         equipment = _equipment(view, group)
+        limited = reasons.limited(view) if group.obstacle is Obstacle.MEMORY else ()
         for node in group.nodes:
             if group.obstacle is Obstacle.FULL and (cause := reasons.unwritable(node)):
                 detail = f"a disk that cannot be written ({cause})"
             elif group.obstacle is Obstacle.HELD:
                 detail = reasons.hold(node, "its")
+            elif node in limited:
+                detail = f"a memory limit below {gigabytes(view.memory)} GB"
             elif equipment == _NO_BLENDER and _is_exploring(advisor, node):
                 detail = "not finished looking for Blender"
             else:

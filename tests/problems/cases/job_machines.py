@@ -107,7 +107,10 @@ def the_memory_of_its_only_machine_is_limited(lab: Lab) -> Situation:
 def the_settings_file_of_its_only_machine_limits_the_memory(lab: Lab) -> Situation:
     restart_with(lab, RACK, "[machine]\nmemory = '300 MB'")
     time.sleep(SETTLE_SECONDS)
-    return Situation(lab.submit("--memory", "400 MB"))
+    job = lab.submit("--memory", "400 MB")
+    wait_for_problem(lab, job, kinds.memory_limited.name)
+    assert f"{RACK} has a memory limit below 0.4 GB" in lab.mesh("show", job)
+    return Situation(job)
 
 
 @case(kinds.no_machine)
