@@ -66,8 +66,8 @@ class FarmChecks:
                         earlier = client.job(earlier.successor).status
                     notes += check_reads(scene, earlier, client.delivery(earlier.job), owners)
             with mistakes, self._caller.working("Waiting for nodes to detect their renderers."):
-                if scene.plan is not None:
-                    find_build(scene.engine, scene.plan.options, scene.plan.needs, client)
+                if (plan := scene.plan) is not None:
+                    find_build(scene.engine, plan.options, plan.needs, client, required=plan.required_build)
                 elif (
                     scene.wish
                     and not scene.is_late
