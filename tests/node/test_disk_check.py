@@ -1,6 +1,7 @@
 """The status view asks a machine for its disks every half minute. That must never start a checkup, which renders a frame."""
 
 import threading
+from pathlib import Path
 from unittest import mock
 
 import pytest
@@ -21,6 +22,7 @@ PEER = NodeId(bytes(32))
 
 def doctor_with_peer(release="0.5.0"):
     node = mock.MagicMock(listeners=[])
+    node.paths.config_file = Path("absent.toml")
     node.survived.return_value.__exit__.return_value = False
     node.absences.view.return_value = mock.Mock(node=PEER, is_online=True, meta=Meta(release=release))
     return Doctor(node, mock.Mock()), node
