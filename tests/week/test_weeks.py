@@ -130,6 +130,14 @@ WEEKS = {
         submit_with_masks(frames=(2, 3))
         resume(job=1)""",
     "trial_frame": "try_one_frame()",
+    "request_for_the_folder_that_a_job_has_left": """
+        submit(frames=(1,))
+        submit_comp(job=0, waits_for_files=True)
+        deliver(job=1, folder="final")
+        submit(frames=(1, 2), existing="overwrite", paused=True, edited=True)
+        submit_comp(job=2, route="command", waits_for_files=True)
+        submit(frames=(1, 2), existing="overwrite", paused=True, edited=True)
+        submit(frames=(1,), existing="overwrite", edited=True)""",
     "comp_of_a_frame_that_a_paused_job_has_ceded": """
         submit(frames=(1, 2), paused=True)
         submit(frames=(1,), existing="overwrite", edited=True)

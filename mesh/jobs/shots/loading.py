@@ -270,7 +270,8 @@ def _take_of_request(request: JobStatus, jobs: Sequence[Take]) -> Take:
         folder, stem = os.path.normpath(request.destination), f"{file_name(request.name)}.####"
     for job in sorted(jobs, key=lambda job: -job.submitted_ms):
         given = [_split(job.status.destination)] if job.status else []
-        given += [(job.request.given_folder, job.stem)] if job.request else []
+        if job.recipe and job.request and job.folder == job.recipe.folder:  # it has not been redirected
+            given.append((job.request.given_folder, job.stem))
         addresses = {ShotAddress.of(request.name, *place) for place in given}
         # The request of a watched file has no destination.
         if not request.destination or ShotAddress.of(request.name, folder, stem) in addresses:
