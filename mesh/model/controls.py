@@ -55,7 +55,8 @@ class JobControls(Extensible):
         return {"start_at": start_text(fields.pop("start_ms")), **fields}
 
     def limits(self) -> dict[str, Any]:
-        """Those that are set and last for the whole job, unlike scout frames and a start time. An archive keeps them."""
+        """Return the controls that are set and apply to the whole job, unlike scout frames and a start
+        time. An archive keeps them."""
         lasting = JobControls.of(self, scout=0, start_ms=0)
         return {name: value for name, value in lasting.as_fields().items() if value}
 

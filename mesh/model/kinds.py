@@ -79,7 +79,8 @@ def rules_of(manifest: Manifest) -> KindRules:
 
 
 def usable_machines(manifest: Manifest, *, frames: int, samples: int) -> int:
-    """How many machines can work on a job at once, if so many of its frames are ready and so many samples are left."""
+    """Return how many machines can work on a job at once, given the number of ready `frames` and remaining
+    `samples`."""
     match Parallelism.ONE if manifest.traits.in_order else rules_of(manifest).parallelism:
         case Parallelism.ONE:
             return min(1, frames)

@@ -1,4 +1,5 @@
-"""How many units of a job a machine renders at the same time: one, but for those of several frames on several graphics cards."""
+"""Decides how many units of a job a machine renders at once. It is one, except for a job with several
+frames on a machine with several graphics cards."""
 
 from __future__ import annotations
 
@@ -9,22 +10,26 @@ from mesh.model.manifest import Manifest
 from mesh.model.needs import GPU
 
 OPEN_JOBS = 2
-"""The scenes that a lane keeps open. The process that was not used for longest ends for another."""
+"""The number of scenes that a lane keeps open. The least recently used process is ended to make room for
+another."""
 
 
 @dataclass(frozen=True, slots=True)
 class Lanes:
-    """Where a machine renders units beside each other, each by a session of its own."""
+    """The devices on which a machine renders units in parallel, each in its own session."""
 
     need: str
-    """The jobs that these are for need it: `cuda`."""
+    """The capability that a job must need to use these lanes, such as `cuda`."""
     places: tuple[str, ...]
-    """What a session of each is given as `Build.place`."""
+    """For each lane, the `Build.place` that its session receives."""
 
 
 def places_for(manifest: Manifest, lanes: Iterable[Lanes]) -> tuple[str, ...]:
-    """One for each unit of the job that is rendered at the same time; none where all of the machine renders one: a single frame
-    has all of it, and frames that come out of each other are rendered one after the other."""
+    """Return one place for each unit of the job that can be rendered in parallel.
+
+    The result is empty if the whole machine renders one unit at a time. A single frame gets the whole
+    machine, and frames that depend on each other are rendered in sequence.
+    """
     if len(manifest.frames) == 1 or manifest.traits.in_order:
         return ()
     needs = (*manifest.needs, GPU) if manifest.traits.prefers_gpu else manifest.needs

@@ -1,4 +1,5 @@
-"""How a frame is written: what shapes files and never what is rendered. Chosen where frames are written."""
+"""Output settings such as view transform and exposure. They affect the written files but never the
+rendering, and are chosen on the machine that writes the frames."""
 
 from __future__ import annotations
 
@@ -9,10 +10,10 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.legacy import renamed_argument
 
 MOST_STOPS = 32.0
-"""That a picture is brightened or darkened by."""
+"""The maximum exposure adjustment in either direction, in stops."""
 _WHITE_FROM, _BLACK_FROM = -4.0, 8.0
-"""How many stops a job may be too bright, or too dark, and still show something. One that would need less than the first or
-more than the second comes out white or black unless it gets them."""
+"""The range of exposure corrections, in stops, within which an uncorrected image still shows something.
+Without its correction, a job below this range comes out white, and a job above it comes out black."""
 
 
 class DenoiserMissing(MeshError):
@@ -63,17 +64,17 @@ class Metering(StrEnum):
 
 
 class Remark(StrEnum):
-    """What people should be told of a written frame: they would not know why it looks so."""
+    """Explains to the user why a written frame looks unexpected."""
 
     EMPTY = "empty"
     """It is black, and the camera sees no surface."""
     UNLIT = "unlit"
-    """It is black, since no light comes from what the camera sees."""
+    """It is black, because no light comes from the surfaces that the camera sees."""
     DARK = "dark"
-    """There is light, and the PNG is black all the same."""
+    """The frame contains light, but the PNG is still black."""
     WHITE = "white"
     METERED = "metered"
-    """The PNG would be white or black, had it not been given the exposure that suits it."""
+    """The exposure was corrected automatically, because the PNG would otherwise be white or black."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -94,7 +95,8 @@ class Look:
         return self.metering is Metering.ALWAYS
 
     def metered(self, suits: float | None) -> float:
-        """Stops to add to `exposure`, where `suits` stops would suit the job; None where nobody knows how many would."""
+        """Return the stops to add to `exposure`. `suits` is the exposure that suits the job, or None if it
+        is unknown."""
         if suits is None or self.metering is Metering.NEVER:
             return 0.0
         return suits if self.metering is Metering.ALWAYS or not _WHITE_FROM <= suits <= _BLACK_FROM else 0.0

@@ -1,7 +1,9 @@
-"""How a job is to be treated, beside its manifest: whom it may run on, and before whom.
+"""A job's scheduling policy, which is separate from its manifest: which nodes may run it, and in what order
+relative to other jobs.
 
-Nothing here changes a pixel. What can be edited while the job runs (priority, category, tags, nodes,
-the jobs it comes after, paused, controls) starts from these values; order, chunk and memory are fixed at submission.
+Nothing here affects a pixel. The settings that can be edited while the job runs (priority, category, tags,
+nodes, the jobs it comes after, paused, controls) start from these values. Order, chunk and memory are fixed
+at submission.
 """
 
 from __future__ import annotations
@@ -19,9 +21,9 @@ from mesh.model.ids import JobId, NodeId
 MOST_PRIORITY = 1000
 MOST_TAGS = 8
 MOST_NODES = 64
-"""That a job may be bound to."""
+"""The maximum number of nodes that a job can be restricted to."""
 MOST_JOBS = 64
-"""That one may come after."""
+"""The maximum number of jobs that a job can wait for."""
 
 
 class FrameOrder(OpenEnum):

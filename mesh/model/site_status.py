@@ -1,4 +1,5 @@
-"""The sites of a mesh as one node sees them: who speaks for each, how others reach its nodes, and what the way there is like."""
+"""One node's view of the sites of a mesh: their relays, how their nodes are reached, and the state of the
+links."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
-"""What a node knows, told for people and programs: the snapshots behind every listing and live view.
+"""Status snapshots of a node, for users and programs. Every listing and live view is built from them.
 
-The control API serves these as JSON under the same field names; times are ages or durations in seconds,
-never clock readings, except `*_ms` which are Unix times in milliseconds.
+The control API serves them as JSON with the same field names. Times are ages or durations in seconds, never
+clock readings, except for `*_ms` fields, which are Unix times in milliseconds.
 """
 
 from __future__ import annotations
@@ -49,23 +49,23 @@ class JobState(StrEnum):
 
 
 ENDED = (JobState.DONE, JobState.FAILED, JobState.CANCELLED)
-"""States in which nothing more is rendered unless somebody asks for it."""
+"""The states in which nothing more is rendered unless a user requests it."""
 
 
 class Stage(IntEnum):
-    """What a node is at before it has any pixels; travels by number."""
+    """The stage that a node is in before it produces pixels. It is sent as a number."""
 
     READY = 0
-    """Nothing keeps it from rendering what it has."""
+    """Nothing prevents the node from rendering its work."""
     FETCHING = 1
     OPENING = 2
     COMPILING = 3
     FULL = 4
-    """Its disk takes nothing: it begins nothing until there is room."""
+    """The node cannot write to its disk, and starts no work until there is free space."""
     EXPLORING = 5
-    """It is finding out what renderers there are, and does what those do that it knows."""
+    """The node is detecting its renderers. Meanwhile it works with those that it already knows."""
     OFF_HOURS = 6
-    """It lacks a scene, and no blocks may travel over a link of its site at this hour."""
+    """The node needs a scene, but a link of its site allows no block transfers at this hour."""
     KERNELS = 7
     """Its renderer is compiling kernels for a graphics card."""
 
@@ -199,7 +199,7 @@ class NodeStatus:
 
     @property
     def at_rest(self) -> str:
-        """What it is where it has no work: not every idle node takes any."""
+        """Return the node's state in words for when it has no work. Not every idle node accepts work."""
         if self.distrusted:
             return "distrusted"
         if not self.engines:

@@ -1,4 +1,7 @@
-"""What the mesh must know of a job's renderer without having it: stated in the manifest, so that every node plans alike."""
+"""The properties of a job's renderer that nodes need even if they do not have that renderer.
+
+They are stored in the manifest, so that every node plans the job in the same way.
+"""
 
 from __future__ import annotations
 
@@ -13,24 +16,25 @@ from mesh.model.tolerance import Tolerance
 from mesh.model.units import Grid
 
 MAX_PIECES = 4096
-"""Of one frame."""
+"""The maximum number of pieces in one frame."""
 
 MAX_NOTES = 64 << 20
-"""Bytes that a payload may have beside its pixels."""
+"""The maximum number of bytes in a payload besides its pixels."""
 
 MAX_OPTIONS = 16 << 10
-"""Bytes of an engine's options."""
+"""The maximum size of an engine's options, in bytes."""
 
 Side = Annotated[int, Range(1, 1 << 16)]
-"""Pixels."""
+"""A width or height in pixels."""
 
 FRAME_IN_MEMORY = 1 << 30
-"""Bytes of the largest frame that is put together in memory, and not on the disk where it is to be: 16384 x 16384 pixels
-are 15 GB."""
+"""The size in bytes of the largest frame that is assembled in memory. Larger frames are assembled on the
+output disk: 16384 x 16384 pixels take 15 GB."""
 
 
 def ending_of(file: str) -> str:
-    """What follows the frame's number in the delivered name of one of `Picture.files`. A digit must not join that number."""
+    """Return the text that follows the frame number in the delivered name of an entry of `Picture.files`.
+    If it begins with a digit, a dot is inserted to separate it from the frame number."""
     return f".{file[1:]}" if file[1:2].isdecimal() else file[1:]
 
 
@@ -55,7 +59,7 @@ class Picture(Extensible):
     """Another kind of device would render a visibly different picture, so none is proposed."""
 
     def whole(self) -> Picture:
-        """Return the picture of frames that one node renders."""
+        """Return this picture for frames that are not split, so that one node renders each."""
         return replace(self, bucket=0, planes=(), has_last_step=False)
 
     @property
@@ -64,17 +68,17 @@ class Picture(Extensible):
 
     @property
     def positions(self) -> int:
-        """What there is to do of a frame: its buckets, and its last step where it has one, which comes last."""
+        """The number of work items in a frame: its buckets, followed by post-processing if it has any."""
         return self.grid.count + self.has_last_step
 
     @property
     def frame_bytes(self) -> int:
-        """Of a whole frame's planes, as it is put together."""
+        """The size in bytes of all planes of an assembled frame."""
         return 4 * self.width * self.height * len(self.planes)
 
     @property
     def payload_bytes(self) -> int:
-        """More than any payload of its pixels has, whatever another node says of one."""
+        """An upper bound on the size of a pixel payload, regardless of the size that another node claims."""
         return self.frame_bytes * 65 // 64 + MAX_NOTES
 
 

@@ -1,7 +1,8 @@
-"""Highest random weight (Thaler and Ravishankar 1998): how nodes agree on one of them without asking each other.
+"""Rendezvous hashing, or highest random weight (Thaler and Ravishankar 1998): nodes agree on one node for a
+key without communicating.
 
-Everybody works out the same weight for each node and key, and takes the node with the highest. That node is also the highest
-among any part of the nodes that it is in. So when a node goes, only its own keys move to others.
+Every node computes the same weight for each pair of node and key, and picks the node with the highest. That
+node also wins in any subset that contains it. So when a node leaves, only its own keys move to other nodes.
 """
 
 from __future__ import annotations

@@ -8,7 +8,7 @@ from datetime import datetime
 from functools import reduce
 
 _BUILD = 7
-"""Letters of a build that tell it from others at a glance."""
+"""How many characters of a build's number are shown. That is enough to distinguish builds at a glance."""
 
 
 _COLOURS = re.compile(r"\x1b\[[0-?]*[ -/]*[@-~]")
