@@ -42,11 +42,13 @@ from mesh.system.staging import publish_file, staging_folder
 _SOFTWARE = "render-mesh 0.1.0"
 """Names the release that defined the layout of our EXR files, so that a job collects to the same bytes in every release."""
 _LARGE = 256 << 20
-"""Bytes of payloads from which on people are told that a frame is being written: minutes would pass in silence."""
+"""From this payload size in bytes, the user is notified that a frame is being written. Otherwise minutes
+could pass without output."""
 
 
 class Writer(Protocol):
-    """What turns payload files into frames: `mesh.engines.output.writer_client.WriterClient`, or a test's fake."""
+    """Turns payload files into frames. It is `mesh.engines.output.writer_client.WriterClient`, or a fake
+    in tests."""
 
     def write(self, request: WriteFrame) -> Written: ...
 
@@ -60,17 +62,18 @@ class NoneOfItsFrames(MeshError):
 
 @dataclass(frozen=True, slots=True)
 class FrameWritten:
-    """A frame is on disk: its files, each with its SHA-256 in hex, and who rendered it."""
+    """Reports that a frame is on disk, with its files, their SHA-256 in hex, and the nodes that rendered
+    it."""
 
     frame: int
     files: tuple[tuple[str, str], ...]
     nodes: tuple[str, ...]
     remark: Remark | None = None
-    """What people should be told of the picture."""
+    """A note for the user about the image, such as why it is black."""
     suits: float | None = None
-    """Stops of exposure that suit the job; None where nobody knows."""
+    """The exposure in stops that suits the job, or None if it is unknown."""
     kept: tuple[str, ...] = ()
-    """Those of `files` that were there already, and are left as they were."""
+    """The entries of `files` that already existed and were left unchanged."""
     copied: bool = False
     """With `--reuse`: the node copied an earlier result instead of rendering the frame."""
     epoch: int = 0
@@ -79,7 +82,8 @@ class FrameWritten:
 
 @dataclass(frozen=True, slots=True)
 class Writing:
-    """All of a frame is rendered, so many bytes of it that fetching and writing it will take a while."""
+    """Reports that a rendered frame is so large that fetching and writing it will take a while. `size` is
+    in bytes."""
 
     frame: int
     size: int
@@ -87,23 +91,26 @@ class Writing:
 
 @dataclass(frozen=True, slots=True)
 class Looked:
-    """How the job and the mesh stand, after each look; `written` counts frames on disk."""
+    """Reports the status of the job and the mesh after each poll. `written` counts the frames on disk."""
 
     job: JobStatus
     mesh: MeshStatus
     written: int
     held_up: str = ""
-    """Which frames are rendered and cannot be written yet, why, and for how long that is tried; empty where there is none."""
+    """A message about the rendered frames that cannot be written yet: which, why, and how long they are
+    retried. It is empty if there are none."""
     held_up_cause: str = ""
 
 
 Update = FrameWritten | Writing | Looked
 CheckFiles = Callable[[int, Sequence[tuple[str, str]]], None]
-"""Gets a frame, and the path and the digest of each file that is about to replace what is there. It raises to prevent that."""
+"""Is called with a frame, and the path and digest of each file that is about to be put in place. It raises
+to prevent that."""
 
 
 def select_frames(name: str, frames: Sequence[int], text: str) -> FrameSet:
-    """Those `frames` of the job `name` that are in the frame set `text`. Raises BadFrameSet, NoneOfItsFrames."""
+    """Return the `frames` of the job `name` that are in the frame set `text`. Raises BadFrameSet,
+    NoneOfItsFrames."""
     own = FrameSet.of(frames)
     chosen = FrameSet.of(frame for frame in parse_frames(text) if frame in own)
     if not chosen:
@@ -113,39 +120,43 @@ def select_frames(name: str, frames: Sequence[int], text: str) -> FrameSet:
 
 @dataclass(slots=True)
 class Collector:
-    """Collects `frames` of one job into `pattern`; `work` is a folder for payloads on their way."""
+    """Collects `frames` of one job into `pattern`. Payloads are downloaded into the folder `work`."""
 
     client: ApiClient
     writer: Writer
     job: str
-    """Full id in hex; one that waits for its files has another once it has begun."""
+    """The job's full ID in hex. A job that waits for its files gets a different ID when it starts."""
     frames: Collection[int]
     pattern: OutputPattern
     work: Path
     look: Look = field(default_factory=Look)
     patience: float = PATIENCE_SECONDS
-    """Seconds to wait, once the job has ended, for payloads that nobody has at the moment."""
+    """How many seconds to wait for unavailable payloads after the job has ended."""
     existing: Existing = Existing.REFUSE
     until_job_ends: bool = True
-    """If not, `run` returns as soon as `frames` are written."""
+    """If false, `run` returns as soon as `frames` are written."""
     owners: Owners | None = None
-    """Who owns the files. It is None only for a private folder, which no other job can write to."""
+    """Tracks which job owns each file. It is None only for a private folder, which no other job can write
+    to."""
     is_stuck: Callable[[JobStatus], bool] = lambda _: False
     """Whether a job that has not ended is no longer worth waiting for."""
     ceded: set[int] = field(default_factory=set)
     """The rendered frames that are not written, because another job owns their files."""
     may_replace: Callable[[str], bool] | None = None
-    """If set, it is asked about the real path of each existing file, and the others are kept."""
+    """If set, it is called with the real path of each existing file. Files for which it returns False are
+    kept."""
     before_replacing: Callable[[], None] = lambda: None
     """Called before a frame is written that may replace files. It raises to prevent that."""
     name: str = ""
-    """The job's, once the node has told it."""
+    """The job's name. It is empty until the node has reported it."""
     _results: ResultReader = field(init=False)
     _useless: dict[int, frozenset[Digest]] = field(default_factory=dict)
-    """Of what frames cannot be made: it is not tried again."""
+    """For each frame, the digests of payloads that did not yield a valid frame. The same set is not tried
+    again."""
     _picture: Picture | None = None
     _own: dict[int, list[str]] = field(default_factory=dict)
-    """The files that were written of each frame. Where it is found false they make way, whatever else is kept."""
+    """The files that this collector wrote for each frame. If the frame's result is rejected as incorrect,
+    these are replaced even when other existing files are kept."""
 
     def __post_init__(self) -> None:
         self._results = ResultReader(self.client, self.job, self.frames)
@@ -179,7 +190,7 @@ class Collector:
 
     @property
     def frames_kept(self) -> Iterable[int]:
-        """Those of `frames_current` whose files were all there already."""
+        """The frames in `frames_current` whose files all existed already."""
         return [frame for frame in self._results.used if not self._own[frame]]
 
     @property
@@ -187,9 +198,11 @@ class Collector:
         return self._results.missing
 
     def run(self) -> Iterator[Update]:
-        """Until the job has ended and what there is of it is written; run again after an interruption, it
-        goes on with what is missing. Raises PayloadsLost, the writer's errors, and those about a disk;
-        whole frames written before stay."""
+        """Collect until the job has ended and all its rendered frames are written.
+
+        After an interruption, another call continues with the missing frames. Raises PayloadsLost, the
+        writer's errors and disk errors. Frames that were completely written before an error are kept.
+        """
         poller = Poller(self.client)
         return poller.run(self.steps(poller))
 
@@ -278,7 +291,8 @@ class Collector:
             self._add_receipts(frame, [one for one in written.files if read_digest(one[0]) == one[1]])
 
     def _write_ready(self) -> Iterator[Update]:
-        """Writes every frame that can be had; the others are asked for again after the next look, which comes soon."""
+        """Write the frames whose payloads are available. The rest are retried after the next poll, which
+        follows soon."""
         began = time.monotonic()
         try:
             self.ceded = (
@@ -299,8 +313,11 @@ class Collector:
                 yield written
 
     def _write(self, frame: int, existing: Existing, check: CheckFiles | None) -> FrameWritten:
-        """Fetch a frame's payloads and have it written. Raises RefusedByNode or DownloadBroken where a
-        payload cannot be had for now, PayloadUseless where they are no frame, and FileTaken."""
+        """Fetch a frame's payloads and pass them to the writer.
+
+        Raises RefusedByNode or DownloadBroken if a payload is unavailable for now, PayloadUseless if the
+        payloads do not form a frame, and FileTaken.
+        """
         assert self._picture is not None, "a job that has results has begun"
         try:
             with self._results.payloads(frame, self.work) as payloads:
@@ -345,7 +362,8 @@ class Collector:
             raise
 
     def _write_sparing(self, request: WriteFrame, check: CheckFiles | None) -> Written:
-        """Only the result has the names of all its files, so they are written elsewhere first."""
+        """Write a frame, but keep the existing files that must not be replaced. The files are staged
+        first, because only the result lists all their names."""
         others, kept = {str(self.pattern.folder / name) for name in request.keep}, []
         may_replace = self.may_replace or (lambda _path: True)
         with self._staged(request) as (written, staged):
@@ -386,7 +404,8 @@ class Collector:
 
     def _count_written(self, frame: int, written: Written) -> FrameWritten:
         entries, known = self._results.ready[frame], self._results.use(frame)
-        # A finished frame is one result, of the node that took the last step over the pieces of all.
+        # A finished frame is a single result from the node that post-processed it. Also credit the nodes that
+        # rendered its pieces.
         pieces = [one for one in known if entries[0].finished and not one.finished]
         nodes = tuple(dict.fromkeys(entry.node for entry in (*pieces, *entries)))
         self._own[frame] = [file for file, _ in written.files if file not in written.kept]
@@ -404,8 +423,8 @@ class Collector:
     def _request(
         self, frame: int, picture: Picture, payloads: Sequence[Path], existing: Existing
     ) -> WriteFrame:
-        """What is noted in the file beside what the engine says depends on the job's name alone, so that equal pixels are
-        equal files, whoever rendered them and when."""
+        """Build the writer's request. The metadata that is added to the engine's depends only on the job's
+        name, so equal pixels give equal files, regardless of which node rendered them and when."""
         return WriteFrame(
             frame,
             picture,

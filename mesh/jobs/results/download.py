@@ -14,7 +14,7 @@ from mesh.model.traits import Picture
 from mesh.system import files as system_files
 
 _SOON = 0.5
-"""Seconds in which a payload comes to this machine's node, or other frames are looked after meanwhile."""
+"""How many seconds to wait for a payload to reach this machine's node before turning to other frames."""
 
 
 @contextmanager

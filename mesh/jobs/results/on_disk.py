@@ -18,7 +18,8 @@ _MAX_CHANGES = 5
 
 
 def files_on_disk(records: Records, job: str, detail: DeliveryDetail) -> FilesOnDisk:
-    """It blocks, and reads the files whose marks have changed."""
+    """Compare a job's delivered files and its inputs with the disk. It blocks, and reads the files whose
+    marks have changed."""
     missing, edited, kept = set(), set(), set()
     pattern = delivered_pattern(detail)
     for frame, path in frame_files(pattern, parse_frames(detail.written)) if detail.written else ():

@@ -1,6 +1,6 @@
-"""Where frames are written on the user's disk: `-o` patterns, what is there already, and a place to work.
+"""Decides where frames are written on the user's disk: `-o` patterns, existing files and the work folder.
 
-Everything that could go wrong with the folder is found before anything is rendered.
+Problems with the output folder are detected before anything is rendered.
 """
 
 from __future__ import annotations
@@ -50,7 +50,8 @@ _FOREIGN = frozenset(
         ".avi",
     )
 )
-"""Endings of pictures and movies: who gives one means no folder of that name."""
+"""Image and movie extensions. An output path that ends in one of these is taken as a file name, not a
+folder."""
 _OWN_FORMATS = marked(" (`mesh submit SCENE --help` lists the renderer's own options, such as a file format)")
 
 
@@ -112,14 +113,15 @@ class Format(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class OutputPattern:
-    """`stem` holds one run of hashes, which the frame number replaces, or none for a single frame."""
+    """The paths of a job's frames. `stem` holds one run of `#`, which the frame number replaces. For a
+    single frame it may have none."""
 
     folder: Path
     stem: str
     endings: tuple[str, ...]
-    """Of the files that every frame has: `.exr`."""
+    """The extensions of the files that every frame has, such as `.exr`."""
     others: tuple[str, ...] = field(default=(), compare=False)
-    """The further files of every frame that are known, as in `Plan.beside`."""
+    """The additional files that every frame is known to have, as in `Plan.beside`."""
 
     def name(self, frame: int) -> Path:
         """Return a frame's path without an extension."""
@@ -136,7 +138,7 @@ class OutputPattern:
         return found and (int(found[1]) if found.groups() else 1)
 
     def files(self, frame: int) -> tuple[Path, ...]:
-        """One file per ending."""
+        """Return the frame's paths, one for each extension."""
         name = self.name(frame)
         return tuple(name.with_name(name.name + ending) for ending in self.endings)
 
@@ -149,7 +151,8 @@ class OutputPattern:
         return all(one.exists(frame) for one in self.with_others())
 
     def listed(self, frames: Sequence[int]) -> Sequence[int]:
-        """Those that may have a file, by one look at the folder: asking for each of a million takes minutes."""
+        """Return the `frames` that may have a file. The folder is listed once, because checking a million
+        frames one by one takes minutes."""
         parts = re.split("#+", composed(self.stem))
         if len(parts) == 1:
             return frames
@@ -164,7 +167,7 @@ class OutputPattern:
         return [frame for frame in frames if frame in numbers]
 
     def beside(self, file: str) -> OutputPattern:
-        """That of other files of its frames, as in `Plan.beside`."""
+        """Return the pattern of an additional file of each frame. `file` is an entry of `Plan.beside`."""
         path = self.folder / file
         return OutputPattern(path.parent, path.stem, (path.suffix,))
 
@@ -175,7 +178,7 @@ class OutputPattern:
     def __str__(self) -> str:
         if len(self.endings) == 1:
             return f"{self.folder / self.stem}{self.endings[0]}"
-        dot = "." * all(ending.startswith(".") for ending in self.endings)  # a view's suffix comes before it
+        dot = "." * all(ending.startswith(".") for ending in self.endings)  # a view's suffix precedes the dot
         return f"{self.folder / self.stem}{dot}{{{','.join(ending[len(dot) :] for ending in self.endings)}}}"
 
 
@@ -186,19 +189,22 @@ def _names(stem: str, endings: tuple[str, ...]) -> re.Pattern[str]:
 
 
 def name_key(name: str) -> str:
-    """The form in which output names are compared. A Mac takes both Unicode forms for one name, also on another system's share."""
+    """Return the form in which output names are compared. macOS treats composed and decomposed Unicode as
+    the same name, even on another system's share."""
     return paths.fold_case(composed(name))
 
 
 def parse_output(
     text: str | None, name: str, formats: Sequence[Format], frames: int, finished: Sequence[str] = ()
 ) -> OutputPattern:
-    """The pattern that `-o text` means for `frames` frames of a job called `name`.
+    """Return the pattern that `-o text` specifies for `frames` frames of a job called `name`.
 
-    The last part is a pattern if it has hashes or an image extension. Otherwise it is a folder, in which frames are named
-    after the job. Hashes in a folder's name are kept: a trailing slash marks such a folder, unless it exists already.
-    The extension chooses the format, unless `formats` does. If the renderer writes files itself, `finished` lists those of
-    every frame, as in `Picture.files`. Raises BadOutput.
+    The last path component is a pattern if it has frame padding (`#`) or an image extension. Otherwise it is
+    a folder, in which frames are named after the job. A `#` in a folder's name is kept: such a folder needs a
+    trailing slash, unless it exists already.
+
+    The extension selects the format, unless `formats` does. If the renderer writes files itself, `finished`
+    lists the files of every frame, as in `Picture.files`. Raises BadOutput.
     """
     path = Path(text or DEFAULT_FOLDER)
     if reason := paths.problem(path.anchor, "/".join(path.parts[bool(path.anchor) :])):
@@ -234,7 +240,7 @@ def parse_output(
 
 
 def names_folder(text: str | None) -> bool:
-    """Whether `-o text` is a folder, as far as that can be told without a job."""
+    """Return whether `-o text` names a folder, as far as that can be decided without a job."""
     is_file = Path(text or "").suffix.lower() in (*_FOREIGN, *_MOVIES)
     return _may_be_folder(text) and not is_file
 
@@ -245,13 +251,14 @@ def _may_be_folder(text: str | None) -> bool:
 
 
 def file_name(name: str) -> str:
-    """A job's name as part of a file's name, everywhere."""
+    """Convert a job's name to text that is valid in a file name on every platform."""
     plain = re.sub(r"[^\w.+-]+", "_", name).replace("#", "_").strip(".") or "frame"
     return f"_{plain}" if paths.problem("", plain) else plain
 
 
 def frames_to_write(pattern: OutputPattern, frames: Iterable[int], existing: Existing) -> tuple[int, ...]:
-    """The frames to render or fetch. Raises OutputExists if some of their files are there and nothing allows that."""
+    """Return the frames to render or fetch. Raises OutputExists if any of their files exists and
+    `existing` is REFUSE."""
     wanted, patterns = tuple(frames), pattern.with_others()
     if existing is Existing.SKIP:
         whole = set.intersection(*(set(filter(one.exists, one.listed(wanted))) for one in patterns))
@@ -267,9 +274,9 @@ def frames_to_write(pattern: OutputPattern, frames: Iterable[int], existing: Exi
 
 @contextmanager
 def work_folder(pattern: OutputPattern) -> Iterator[Path]:
-    """A hidden folder inside the output's, for what is not a whole frame yet; gone at the end.
+    """Create a hidden folder for partial frames inside the output folder, and remove it on exit.
 
-    Making it proves that the output can be written. Raises UnwritableFolder.
+    Creating it proves that the output folder is writable. Raises UnwritableFolder.
     """
     missing = [folder for folder in (pattern.folder, *pattern.folder.parents) if not folder.exists()]
     try:
@@ -286,7 +293,11 @@ def work_folder(pattern: OutputPattern) -> Iterator[Path]:
 
 
 def _new_hidden_folder(output: Path) -> Path:
-    """Other planners may be checking the same new folder. Each removes it again if it is still empty. Raises OSError."""
+    """Create a hidden folder in `output`. Raises OSError.
+
+    It retries, because other planners may be checking the same new output folder, and each removes that
+    folder again if it is still empty.
+    """
 
     def make() -> Path:
         output.mkdir(parents=True, exist_ok=True)
@@ -299,15 +310,16 @@ def _new_hidden_folder(output: Path) -> Path:
 
 
 def check_room(folder: Path, frame_bytes: int) -> None:
-    """Raises NoRoomForFrame where a frame is so large that it is put together on disk, and would not fit there: to be
-    known before anything is rendered."""
+    """Raise NoRoomForFrame if a frame is so large that it is assembled on disk, and the disk lacks the
+    space. Call this before anything is rendered."""
     free = resources.disk_usage(folder).free
     if free < frame_bytes and frame_bytes > FRAME_IN_MEMORY:
         raise NoRoomForFrame(need=frame_bytes / 1e9, folder=folder, free=free / 1e9)
 
 
 def _remove_empty(folders: Iterable[Path]) -> None:
-    """Folders made for frames that never came, the innermost first, go again."""
+    """Remove output folders that were created but received no frames. `folders` are ordered innermost
+    first, and the first one that cannot be removed ends the cleanup."""
     for folder in folders:
         try:
             folder.rmdir()
@@ -316,7 +328,7 @@ def _remove_empty(folders: Iterable[Path]) -> None:
 
 
 def disk_error(error: OSError, folder: Path) -> MeshError:
-    """The sentence for an `error` met while writing into `folder`."""
+    """Convert an `error` from writing into `folder` to an error for the user."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
         return OutputDiskFull(folder=folder)
     return FolderLost(folder=folder, reason=error.strerror)

@@ -1,4 +1,5 @@
-"""Frames that are rendered, and whose pixels are not on this machine: on their way to it, not to be had at the moment, or none."""
+"""Tracks rendered frames that cannot be written yet, because their pixels are in transit, unavailable or
+invalid."""
 
 from __future__ import annotations
 
@@ -12,31 +13,36 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.frames import frames_in_words
 
 _AT_ONCE = 4
-"""Frames that are on their way at one time."""
+"""The maximum number of frames in transit at one time."""
 
 
 @dataclass(slots=True)
 class Outstanding:
     coming: dict[int, MeshError] = field(default_factory=dict)
-    """From where each is on its way."""
+    """The frames in transit, each with the node's message about where it is coming from."""
     off_hours: dict[int, MeshError] = field(default_factory=dict)
-    """Where each waits for the hours of a link, which may be all day: it takes no other's turn."""
+    """The frames that wait for a link's transfer hours. That may take all day, so they do not count
+    towards `_AT_ONCE`."""
     held: dict[int, MeshError] = field(default_factory=dict)
-    """Why each could not be had, or its file not be replaced, when it was last tried."""
+    """For each frame, why the last attempt could not fetch it or could not replace its file."""
     lost: dict[int, None] = field(default_factory=dict)
-    """Those that could not be had, and that no longer count as rendered."""
+    """The frames that could not be fetched and no longer count as rendered."""
     _put_off: dict[int, int] = field(default_factory=dict)
-    """When each that is held or waits was asked for, by the count of `_asked`."""
+    """For each frame in `held` or `off_hours`, the value of `_asked` at its last attempt. It orders the
+    retries."""
     _asked: int = 0
 
     @property
     def expected(self) -> bool:
-        """Whether any will come by itself."""
+        """Whether any frame is expected to arrive without intervention."""
         return bool(self.coming or self.off_hours)
 
     def turns(self, frames: Iterable[int]) -> Iterator[int]:
-        """In which order to ask for `frames`: those last and by turns that could not be had, and no more while enough are on
-        their way."""
+        """Yield `frames` in the order in which to request them.
+
+        Frames whose last attempt failed come last, in round-robin order. While `_AT_ONCE` frames are in
+        transit, only those are yielded.
+        """
         for frame in sorted(
             frames, key=lambda frame: (self._put_off.get(frame, 0), frame not in self.coming, frame)
         ):
@@ -44,7 +50,8 @@ class Outstanding:
                 yield frame
 
     def note(self, frame: int, error: MeshError) -> None:
-        """What came of asking for it. Raises `error` where it is about something else."""
+        """Record why a request for the frame failed. Re-raises `error` if it is not a reason to retry
+        later."""
         self.forget(frame)
         kind = error.details["kind"] if isinstance(error, RefusedByNode) else ""
         if kind == "BlobOnItsWay":
@@ -63,7 +70,7 @@ class Outstanding:
         return next((error for error in self.held.values() if isinstance(error, FileInUse)), None)
 
     def withdraw(self, frame: int) -> None:
-        """The frame has no complete results any more."""
+        """Record that the frame no longer has complete results."""
         was_missed = frame in self.held or frame in self.lost
         self.forget(frame)
         if was_missed:
@@ -85,7 +92,8 @@ class Outstanding:
         return "off-hours" if self.off_hours else ""
 
     def words(self, left: float | None) -> str:
-        """What is waited for, and from whom; empty where nothing is. `left`: seconds after which it is given up."""
+        """Describe which frames are awaited and from where, or return an empty string if none are. `left`
+        is the number of seconds until the collector gives up."""
         if self.lost:
             return f"No online machine has {frames_in_words(self.lost)} in its cache or as unchanged files, so that is rendered again."
         if not self.held:

@@ -58,7 +58,8 @@ def absolute_look(look: Look) -> Look:
 
 
 def look_key(look: Look) -> str:
-    """It stays the same if a later release adds a field."""
+    """Return a short hash of the look's non-default settings, which stays the same if a later release adds
+    a field."""
     default = to_json(Look())
     chosen = {name: value for name, value in to_json(absolute_look(look)).items() if value != default[name]}
     return hashlib.sha256(json.dumps(chosen, sort_keys=True).encode()).hexdigest()[:12] if chosen else ""
@@ -125,7 +126,8 @@ class Receipts:
         self._logs = {}
 
     def newest(self, path: str) -> FileReceipt | None:
-        """Of any machine. It may stop a write or cause a render, but must not allow anything."""
+        """Return the file's newest receipt from any machine. It may stop a write or cause a render, but
+        must never authorise anything."""
         return self._newest(path, with_shared=True)
 
     def own(self, path: str) -> FileReceipt | None:

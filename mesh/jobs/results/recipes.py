@@ -97,9 +97,9 @@ class StoredBytes(Protocol):
 @dataclass(frozen=True, slots=True)
 class JobRecipe:
     name: str
-    """That of the shot, or the file name of a movie or a package."""
+    """The name of the shot, or the file name of a movie or a package."""
     options: dict[str, Json] = field(default_factory=dict)
-    """Those that affect the result, by their flags. Options that have their default are left out.
+    """The options that affect the result, by their flags. Options that have their default value are omitted.
 
     A key with spaces describes something that follows from the scene and the request, and has no flag.
     """
@@ -165,7 +165,8 @@ def _serving(recipe: JobRecipe, request: ShotRequest, version: VersionTag | None
         parse_frames(request.frames)
     )
     old = recipe.request or ShotRequest("", (), "")
-    # A press of the add-on has no spec, and a request for one scene does not take the shot out of its film.
+    # A request from the add-on's button has no spec, and a request for one scene does not remove the shot
+    # from its film.
     loses_spec = old.spec and not request.spec and old.frames == request.frames
     if (request.is_whole or (is_covered and not old.is_whole)) and not loses_spec:
         kept = replace(old.film, shot_frames="") if old.film and request.is_whole else old.film
@@ -478,7 +479,8 @@ class Records:
     # --- files ----------------------------------------------------------------------------------------
 
     def inputs(self, named: Iterable[tuple[str, str | Path]]) -> tuple[Input, ...]:
-        """Describe files as they are now. Only those are read whose marks will not be enough later."""
+        """Describe files as they are now. A file is read only if its mark will not be enough to detect a
+        change later."""
         real_folders: dict[str, str] = {}
         found = []
         for name, file in named:

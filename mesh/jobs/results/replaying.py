@@ -68,7 +68,8 @@ def replay(client: ApiClient, job: str, frame_number: int, x: int, y: int, sampl
 
 
 def _check(plan: JobPlan, frame_number: int, x: int, y: int, sample: int) -> str:
-    """Where the engine is on this machine. Raises NothingToReplay, OtherBuild, NoEngine."""
+    """Check that the sample can be replayed, and return the location of the job's build on this machine.
+    Raises NothingToReplay, OtherBuild, NoEngine."""
     manifest = plan.manifest
     picture, samples = manifest.picture, manifest.traits.samples
     renderer = engine(manifest.engine)
@@ -91,7 +92,8 @@ def _check(plan: JobPlan, frame_number: int, x: int, y: int, sample: int) -> str
 
 
 def _fetch(client: ApiClient, plan: JobPlan, folder: Path) -> None:
-    """Raises NothingToReplay where the scene, which may be somebody else's, would fill the disk."""
+    """Download the job's scene into `folder`. Raises NothingToReplay if it would fill the disk, since
+    another user may have submitted it."""
     size, room = sum(file.size for file in plan.files), resources.disk_usage(folder).free
     if size > room:
         reason = f"its scene takes {size / 1e9:.1f} GB, and {folder.parent} has {room / 1e9:.1f} GB free"
