@@ -277,7 +277,7 @@ class Blender(Engine[Options]):
     def _work_traits(self, options: Options) -> Traits:
         if options.bake is not None:
             return Traits(in_order=options.bakes_only, chained=options.bakes_only, reuses=options.reuses)
-        # What a script has done to its Blender, nobody can know or undo.
+        # A script's changes to its Blender cannot be known or undone, so such jobs share no process.
         series = "" if options.allow_scripts or options.addons else options.origin
         if options.sampling:  # each kind has its own class of session, so they share no process
             return Traits(

@@ -20,7 +20,7 @@ class CarriedState(TypedDict):
     reads_camera: bool
     """Whether the compositor or a driver of the scene reads a camera that markers switch."""
     late_readers: list[str]
-    """Those of them that see the camera of the previous frame in the Blender that inspected the file."""
+    """The readers that see the previous frame's camera, in the Blender version that inspected the file."""
     frames_after_cuts: list[int]
     """The frames of the scene's animation in which they see another camera than the frame's own."""
     starts_with_other_camera: bool

@@ -1,7 +1,7 @@
-"""What has changed between two versions of a .blend, where that is only a camera or a setting: told by their bytes, without a Blender.
+"""Finds changes to cameras and settings between two versions of a .blend by comparing bytes, without Blender.
 
-Everything has to be equal but what the tables below name. So whatever a new Blender adds to its files, and whatever was overlooked
-here, has the file opened anew and spoils no picture.
+Everything except the fields in the tables below must be equal. So a difference in data that a newer Blender
+adds, or that was overlooked here, makes the session reopen the file and cannot cause a wrong image.
 """
 
 from __future__ import annotations
@@ -37,16 +37,18 @@ _PROPERTIES = {
     (b"Scene", b"view_settings.exposure"): "view_settings.exposure",
     (b"Scene", b"view_settings.gamma"): "view_settings.gamma",
 }
-"""Fields that may differ, and what Python calls them. That an object is a camera is for `inside/scene_reuse.py` to see."""
+"""The fields that may differ, with their names in Blender's Python API. `inside/scene_reuse.py` checks
+that a changed object is a camera."""
 _OF_CYCLES = {
     **dict.fromkeys((b"samples", b"seed", b"adaptive_min_samples", b"max_bounces"), "<i"),
     **dict.fromkeys((b"diffuse_bounces", b"glossy_bounces", b"transmission_bounces"), "<i"),
     **dict.fromkeys((b"adaptive_threshold", b"sample_clamp_direct", b"sample_clamp_indirect"), "<f"),
 }
-"""Its settings that may differ, and how they are written."""
+"""The Cycles settings that may differ, with their `struct` formats."""
 _NUMBERS = {b"float": "<f", b"int": "<i", b"short": "<h"}
 _COMPUTED = {(b"OB", b"Object", b"obmat"), (b"OB", b"Object", b"imat"), (b"SC", b"bNode", b"identifier")}
-"""What Blender saves, and finds out anew before it renders; and what 5.0 makes up for older versions each time that it saves."""
+"""Fields that are ignored. Blender saves the matrices but recomputes them before rendering, and 5.0
+generates the node identifiers for older versions on every save."""
 
 
 class FieldChange(NamedTuple):
@@ -63,7 +65,7 @@ class MoreHasChanged(Exception):
 
 
 def changes(before: Path, now: Path, entry: str) -> list[FieldChange]:
-    """Between the folders of two scenes, whose .blend is `entry`. Raises MoreHasChanged."""
+    """Return the changes between two scene folders, whose .blend is `entry`. Raises MoreHasChanged."""
     if before == now:
         return []
     try:
@@ -94,7 +96,7 @@ def _between(old: Saved, new: Saved) -> Iterator[FieldChange]:
     in_place = [one.head.address for one in old.parts] == [one.head.address for one in new.parts]
     for was, part in zip(old.parts, new.parts, strict=True):
         if in_place and was.as_saved() == part.as_saved():
-            continue  # as most are within one session of Blender
+            continue  # the usual case for two saves of one Blender session
         for old_block, block in zip(was.blocks, part.blocks, strict=True):
             before, now = was.without_addresses(old_block), part.without_addresses(block)
             if before != now:
@@ -128,7 +130,8 @@ def _in_block(
 
 
 def _of_cycles(part: DataBlock) -> dict[FileBlock, bytes]:
-    """The names of a scene's settings. Others may have the same: those of an add-on, or of a view layer."""
+    """Return the name of each of a scene's Cycles settings, by its block. The name alone is not enough,
+    because a setting of an add-on or a view layer may have the same name."""
     if part.head.code != b"SC":
         return {}
     return {

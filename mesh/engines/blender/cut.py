@@ -1,6 +1,8 @@
-"""Which areas of a frame Blender renders for which buckets, and how their pixels become a frame again. Brings numpy.
+"""Maps buckets to the areas of a frame that Blender renders, and reassembles their pixels into a frame.
+Imports numpy.
 
-Buckets are numbered from the top, and Blender counts rows from the bottom: areas here are its own, (left, bottom, right, top).
+Buckets are numbered from the top, but Blender counts rows from the bottom. Areas use Blender's coordinates:
+(left, bottom, right, top).
 """
 
 from __future__ import annotations
@@ -19,25 +21,26 @@ from mesh.render.pixels import Payload, Pixels
 Area = tuple[int, int, int, int]
 
 MARGIN = 4
-"""Pixels around an area that are rendered too where sampling is adaptive, since neighbours decide whether a pixel gets more
-samples. As many as Cycles renders around its own tiles."""
+"""With adaptive sampling, this many extra pixels are rendered around an area, because a pixel's neighbours
+decide whether it gets more samples. Cycles uses the same margin around its own tiles."""
 
 
 @dataclass(frozen=True, slots=True)
 class Cut:
-    """What Blender says of its frames (`about` in `inside/pieces.py`)."""
+    """Describes how a scene's frames are split, as Blender reports it (`about` in `inside/pieces.py`)."""
 
     grid: Grid
     passes: tuple[tuple[str, str], ...]
-    """Of pieces: names and channels, such as ("Normal", "XYZ")."""
+    """The name and channels of each pass of a piece, such as ("Normal", "XYZ")."""
     finished: tuple[tuple[str, str], ...]
-    """Of the whole frame, as the compositor gets it."""
+    """The passes of the whole frame, as the compositor receives it."""
     adaptive: bool
     tile: int
-    """The side of Cycles' own tiles; 0 where it renders a whole frame as one."""
+    """The side of Cycles' own tiles, or 0 if it renders a whole frame as one tile."""
     denoises: bool
     moves: bool
-    """The camera moves, so that each area costs a look at the whole scene: they had better be large."""
+    """Whether the camera moves. Each area then costs a pass over the whole scene, so areas should be
+    large."""
 
     @classmethod
     def read(cls, grid: Grid, about: Mapping[str, Any]) -> Cut:
@@ -48,7 +51,7 @@ class Cut:
 
     @property
     def counts_samples(self) -> bool:
-        """Whether Cycles would count those of each pixel, were it to render the whole frame."""
+        """Whether Cycles would count each pixel's samples if it rendered the whole frame."""
         return self.adaptive or self.tile > 0 or SAMPLE_COUNT in dict(self.finished)
 
     @property
@@ -57,7 +60,11 @@ class Cut:
         return self.grid.height if self.moves else min(self.grid.height, self.grid.bucket + 2 * MARGIN)
 
     def run_end(self, start: int, stop: int, most: int) -> int:
-        """Where the buckets end that are rendered together, from `start` on: `most` of a row, or as many rows as there are."""
+        """Return the end of the run of buckets from `start` that is rendered in one call.
+
+        A run is at most `most` buckets of one row. If the camera moves, it is the rest of the row, or all the
+        complete rows before `stop`.
+        """
         columns = self.grid.columns
         if self.moves and start % columns == 0 and stop - start > columns:
             return stop - stop % columns
@@ -70,8 +77,11 @@ class Cut:
         return Rect(first.x0, first.y0, last.x1, last.y1)
 
     def areas(self, rect: Rect) -> Iterator[tuple[Area, Area]]:
-        """What is to be rendered for `rect`: each part of it, and the area around that which has its neighbours. One part for each
-        of Cycles' tiles, since what lies beyond its margin is no neighbour there either."""
+        """Yield each part of `rect`, with the area to render for it, which includes the margin for adaptive
+        sampling.
+
+        There is one part for each Cycles tile, because Cycles also ignores neighbours beyond a tile's margin.
+        """
         width, height = self.grid.width, self.grid.height
         wanted = (rect.x0, height - rect.y1, rect.x1, height - rect.y0)
         if not self.adaptive:
@@ -85,7 +95,7 @@ class Cut:
                 yield part, _common(near, (0, 0, width, height))
 
     def buckets(self, start: int, stop: int, pixels: Pixels) -> Iterator[Pixels]:
-        """Those of a run, from the pixels of its rect (height, width, planes)."""
+        """Split the pixels of a run's rectangle (height, width, planes) into its buckets."""
         whole = self.rect(start, stop)
         for index in range(start, stop):
             one = self.grid.rect(index)

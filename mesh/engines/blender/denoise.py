@@ -20,9 +20,12 @@ _LAYER = "Frame"
 def denoise(
     passes: Mapping[str, Pixels], run: Callable[[Path, Path], None], work: Path, *, sums: bool
 ) -> Pixels:
-    """The denoised picture (height, width, 4), of passes whose rows begin at the bottom. `run` has Cycles denoise one file into
-    another; both are in the folder `work` meanwhile. With `sums` the denoiser gets those of all samples and not their means: the
-    exposure that it finds by logarithms may round otherwise, even for a power of two."""
+    """Return the denoised image (height, width, 4) for passes whose rows begin at the bottom.
+
+    `run` makes Cycles denoise one file into another. Both are temporary files in `work`. With `sums`, the
+    denoiser receives the sums of all samples instead of their means, because its logarithmic auto-exposure
+    may round differently for the two, even if the sample count is a power of two.
+    """
     picture, samples = passes["Combined"], passes["Debug Sample Count"]
     noisy, denoised = work / "noisy.exr", work / "denoised.exr"
     scale = samples if sums else np.float32(1)
@@ -33,7 +36,7 @@ def denoise(
             "Combined": ("RGB", light),
             "Denoising Albedo": ("RGB", passes["Denoising Albedo"]),
             "Denoising Normal": ("XYZ", passes["Denoising Normal"]),
-            "Vector": ("XYZW", np.zeros_like(picture)),  # it wants some, and uses them only between frames
+            "Vector": ("XYZW", np.zeros_like(picture)),  # required, but only used between frames
         },
     )
     try:
@@ -42,7 +45,8 @@ def denoise(
     finally:
         files.remove(noisy)
         files.remove(denoised)
-    # Within a render sums go back into its buffers, and are divided again as they are read: that rounds twice.
+    # In a normal render, Cycles writes sums back to its buffers and divides them when they are read.
+    # Reproduce both roundings.
     light = (light * samples) * (np.float32(1) / samples)
     return np.concatenate((light, picture[..., 3:]), axis=2)
 

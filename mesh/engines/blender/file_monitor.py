@@ -31,7 +31,8 @@ if TYPE_CHECKING:
 
 _MAX_REMEMBERED = 100_000
 _MAX_REPORTS = 5
-"""Of absent files in one job. Each report names those that are new since the last."""
+"""The maximum number of reports about absent files in one job. Each names the files that are new since the
+last report."""
 
 _PROBES = re.compile(
     r"""

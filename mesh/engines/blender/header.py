@@ -1,4 +1,5 @@
-"""Which Blender saved a file, told without one: an older Blender may crash on it, or take it for no .blend at all."""
+"""Reads from a file's header which Blender version saved it, without starting Blender. An older Blender
+may crash on the file, or not recognise it as a .blend."""
 
 from __future__ import annotations
 
@@ -15,7 +16,7 @@ _LENGTH = 17
 
 
 def saved_by(scene: Path) -> tuple[int, ...]:
-    """Such as (4, 5); nothing where the file does not say."""
+    """Return the version, such as (4, 5), or () if the file has no readable header."""
     try:
         with scene.open("rb") as file:
             header = file.read(_LENGTH)
@@ -25,6 +26,6 @@ def saved_by(scene: Path) -> tuple[int, ...]:
             elif header.startswith(b"\x1f\x8b"):
                 header = gzip.GzipFile(fileobj=file).read(_LENGTH)
     except (OSError, EOFError, zlib.error, zstandard.ZstdError):
-        return ()  # Blender will say what is wrong with it
+        return ()  # Blender will report what is wrong with the file
     match = _HEADER.match(header)
     return tuple(map(int, match.groups())) if match else ()

@@ -1,4 +1,5 @@
-"""Has a Blender render pieces of a frame, and makes of them what it would have had after rendering all of it. Brings numpy."""
+"""Renders pieces of a frame in Blender, and assembles them into the passes that a whole-frame render would
+give. Imports numpy."""
 
 from __future__ import annotations
 
@@ -18,28 +19,32 @@ from mesh.model.units import Unit
 from mesh.render.pixels import Payload, Pixels
 
 _AREA_SECONDS = 2.0
-"""Buckets of a row that take less than this are rendered together: an area costs some 20 ms, and its margins. No more, since
-nobody can take over a part of an area."""
+"""Buckets of one row are rendered together up to this duration, because each area costs about 20 ms plus
+its margins. It is not longer, because part of an area cannot be stolen."""
 
 
 Ask = Callable[..., Any]
-"""`ask(function, progress, **arguments)`: what a function in Blender returns; `progress` hears how far it is, as a fraction."""
+"""`ask(function, progress, **arguments)` calls a function in Blender and returns its result. `progress`
+receives the completed fraction."""
 
 
 class PieceRenderer:
-    """Of one scene."""
+    """Renders and assembles the pieces of one scene's frames."""
 
     def __init__(self, cut: Cut, planes: tuple[str, ...], work: Path, ask: Ask) -> None:
-        """`planes` are called so in their job; they are in the order of Blender's passes. `work` is a folder for files."""
+        """`planes` are the job's names for the planes, in the order of Blender's passes. `work` is a
+        folder for temporary files."""
         self._cut, self._planes, self._ask = cut, planes, ask
         self._work = work
         self._file = work / "pixels"
-        """In which they come from Blender and go there: one pass after the other, rows from the bottom."""
+        """The file that carries pixels to and from Blender: one pass after another, with rows from the
+        bottom."""
         self._seconds = _AREA_SECONDS
-        """That the last bucket took."""
+        """The time per bucket in the last run."""
 
     def render(self, unit: Unit, control: Control) -> Payload:
-        """As `Session.render`. What is under way is rendered to its end, since the frame would be closed else."""
+        """Implements `Session.render`. A run that has started is always completed, because interrupting it
+        would close the frame."""
         at, buckets = unit.start, list[Pixels]()
         while at < min(unit.stop, control.limit()):
             stop = self._cut.run_end(at, unit.stop, int(_AREA_SECONDS / self._seconds))
@@ -70,7 +75,7 @@ class PieceRenderer:
         return pixels
 
     def _area(self, frame: int, area: Area, tell: Callable[[float], None]) -> Pixels:
-        """Its pixels, rows from the bottom."""
+        """Render an area and return its pixels, with rows from the bottom."""
         answer = self._ask("piece", tell, frame=frame, area=area, rows=self._cut.rows, file=str(self._file))
         passes = read_passes(self._file, self._cut.passes, area[2] - area[0], area[3] - area[1])
         if SAMPLE_COUNT in passes:  # Cycles reports it as a fraction of the area's highest count
@@ -78,7 +83,8 @@ class PieceRenderer:
         return np.concatenate(list(passes.values()), axis=2)
 
     def put_together(self, pieces: Sequence[Payload]) -> Path:
-        """A file with all passes that the compositor gets, the picture denoised."""
+        """Assemble and, if the scene requires it, denoise the frame. Returns a file with all passes for
+        the compositor."""
         passes = self._cut.put_together(pieces)
         if self._cut.denoises:
             passes[NOISY] = passes[COMBINED]

@@ -1,7 +1,7 @@
-"""What becomes of a .blend that somebody submits: a Blender of this machine looks through it, and says what it would render.
+"""Plans a submitted .blend: a Blender on this machine inspects the file and reports what it would render.
 
-Its files keep their places relative to each other. So what the mesh gets is the part of this machine's folders that has all of
-them, and `Options.home` says where that is here, for absolute paths in the file.
+The scene's files keep their relative positions, so the mesh receives them below their common parent folder.
+`Options.home` records that folder's path on this machine, to resolve absolute paths in the file.
 """
 
 from __future__ import annotations
@@ -64,11 +64,11 @@ from mesh.system.changes import version_of
 ABOVE = 2
 """Folders above a file's own that may be its project's: `film/shots/010/010.blend` has its textures in `film/textures`."""
 _SMALL = 256
-"""Pixels of a frame's longer side up to which it is not cut."""
+"""A frame is not split if its longer side has at most this many pixels."""
 _SIDES = (32, 64, 128, 256)
-"""Of buckets."""
+"""The possible side lengths of a bucket."""
 _MANY = 1500
-"""Buckets of a frame, beyond which smaller ones gain nothing."""
+"""Beyond this many buckets in a frame, smaller buckets gain nothing."""
 _CUT_SINCE_0_2 = (5, 1)
 """The first Blender with which release 0.1.0 cannot render pieces."""
 _FOREIGN = re.compile(
@@ -89,7 +89,8 @@ class OlderBlenderHere(MeshError):
 
 
 def plan(wish: Wish[Options]) -> Plan[Options]:
-    """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or has not what is wished for."""
+    """Raises NoBlenderHere, OlderBlenderHere, and BlenderFailed for a file that cannot be opened or lacks
+    what the request names."""
     scene = Path(os.path.normpath(wish.scene.absolute()))
     with inspecting() as inspection:
         wish, build, colors, project, addons, scanner = _set_up(wish, inspection)
@@ -263,8 +264,8 @@ def _set_up(
 
 
 def _build_for(scene: Path, wish: Wish[Options]) -> Build:
-    """The Blender of this machine that looks through it: if possible of the version that is to render it, so that its frames can
-    be cut. Raises NoBlenderHere, OlderBlenderHere."""
+    """Choose the local Blender that inspects the file. If possible it is the version that will render it,
+    so that its frames can be split. Raises NoBlenderHere, OlderBlenderHere."""
     builds, version = find(wish.settings) if wish.builds is None else wish.builds, saved_by(scene)
     hint = how_to_get(Options(saved_by=version), "on this machine")
     if not builds:
@@ -298,7 +299,8 @@ def _picture(facts: Any, *, whole: bool) -> Picture:
 
 
 def _picture_on_cards(facts: Any, options: Options, *, is_still: bool, whole: bool) -> Picture:
-    """Cards share only a still. The submitting node chooses their kind, or makes the frame whole again."""
+    """Return the picture for a job on graphics cards, where only a still is split. The submitting node
+    later chooses the kind of card, or undoes the split."""
     picture = _picture(facts, whole=whole or not is_still)
     if picture.bucket:
         return replace(picture, bucket=piece_side(*facts["size"]), device=Device.GPU.value)
@@ -312,8 +314,12 @@ def _uses_cycles(facts: Any) -> bool:
 
 
 def _bucket_side(about: Any, pixels: int) -> int:
-    """People wait for one bucket before they see anything, and nodes for one at the end: so it is small where that costs little.
-    Adaptive sampling renders a margin around each row of them, and with a moving camera each costs a look at the whole scene."""
+    """Choose the bucket size, which is small if that costs little.
+
+    The user waits for one bucket before seeing anything, and nodes wait for one at the end. But adaptive
+    sampling renders a margin around each row of buckets, and with a moving camera each area costs a pass over
+    the whole scene.
+    """
     sides = _SIDES[3 if about["moves"] else 2 if about["adaptive"] else 0 :]
     return next((side for side in sides if pixels <= _MANY * side * side), sides[-1])
 
@@ -340,7 +346,7 @@ def _look(blender: Program, scanner: Scanner, wish: Wish[Options], project: Path
     facts["unknown_colors"] = color_names(blender.take_warnings())
     if not may_read_anything(facts, wish.options):
         leave_out_unread(blender, facts, wish, project)
-    # This comes last, because the plan continues if Blender dies of it.
+    # This comes last, because planning continues even if this step crashes Blender.
     facts["generated"] = playback_files(
         blender, facts, is_trusted=not scanner.addons and scanner.reads is None
     )

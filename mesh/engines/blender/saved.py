@@ -1,6 +1,7 @@
-"""A .blend as data-blocks and the fields of their structs, so that two can be compared (`changes.py`).
+"""Parses a .blend into data-blocks and the fields of their structs, so that two files can be compared
+(`changes.py`).
 
-All of it raises ValueError, LookupError or struct.error for what is not as Blender writes it.
+Every function raises ValueError, LookupError or struct.error for malformed data.
 """
 
 from __future__ import annotations
@@ -14,10 +15,12 @@ from mesh.blocks.blend_file import Dna, FileBlock, layout_of, read_blocks
 _OF_WINDOWS = (b"WM", b"WS", b"SR", b"SN", b"TEST")
 """The codes of windows, work spaces, screens and the thumbnail, none of which renderers load."""
 _RESULTS = (b"\4\0", b"\5\0")
-"""The types of the images "Render Result" and "Viewer Node", which come as people render, and whose pixels no file has."""
+"""The types of the images "Render Result" and "Viewer Node". They appear when the user renders, and their
+pixels are never saved."""
 _ADDRESS = struct.Struct("<Q")
 _LONGEST_LIST = 4096
-"""Bytes up to which data without a struct may be a list of addresses, as that of a mesh's materials."""
+"""Data without a struct may be a list of addresses, such as a mesh's materials, if it has at most this
+many bytes."""
 
 
 class Saved:
@@ -62,7 +65,8 @@ class DataBlock:
         return self._file.data[self.head.start : self.blocks[-1].start + self.blocks[-1].length]
 
     def without_addresses(self, block: FileBlock) -> bytes:
-        """Its data, with a count of what each address leads to in its place."""
+        """Return the block's data with each address replaced by a label for its target, which is stable
+        between saves."""
         saved = self._file.data[block.start : block.start + block.length]
         places: list[int] = []
         if block.struct:
@@ -81,7 +85,8 @@ class DataBlock:
         return bytes(data)
 
     def _label(self, address: int) -> int:
-        """0 where it leads to nothing of its own and to no data-block: Blender reads that as no address."""
+        """Return a label for the target of an address. It is 0 if the target is neither one of this
+        data-block's own blocks nor a data-block, since Blender reads such an address as null."""
         for mark, places in ((0xB1D7, self._places), (0xB2D7, self._file.places)):
             if address and address in places:
                 return mark << 48 | places[address]
@@ -92,12 +97,13 @@ class DataBlock:
         return {block.address: place for place, block in enumerate(self.blocks)}
 
     def follow(self, block: FileBlock, field: bytes) -> FileBlock | None:
-        """What a field points to, of its own blocks."""
+        """Return the block that a pointer field refers to, or None if it is not one of this data-block's
+        own blocks."""
         place = self._places.get(int.from_bytes(self._value(block, field), "little"))
         return None if place is None else self.blocks[place]
 
     def members(self, group: FileBlock | None) -> dict[FileBlock, bytes]:
-        """Of a group of properties, each with its name."""
+        """Return the members of a property group, each with its name."""
         found: dict[FileBlock, bytes] = {}
         member = None if group is None else self.follow(group, b"data.group.first")
         while member is not None and member not in found:
@@ -109,6 +115,6 @@ class DataBlock:
         return self._value(block, field).partition(b"\0")[0]
 
     def _value(self, block: FileBlock, name: bytes) -> bytes:
-        """Nothing where there is no such field."""
+        """Return the bytes of a field, or b"" if the struct has no such field."""
         field = self._file.dna.fields(block.struct).get(name)
         return b"" if field is None else self._file.data[block.start : block.start + block.length][field.span]

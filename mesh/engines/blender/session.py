@@ -1,5 +1,8 @@
-"""One .blend, open in a Blender that renders its frames one after the other, whole or in pieces; in a new one where that died or has
-grown. It stays open for the next job where only a camera or a setting has changed."""
+"""A session for one .blend, whose frames a Blender renders in sequence, whole or in pieces.
+
+Blender is restarted if it dies or its memory use grows too much. The file stays open for the next job if only
+a camera or a setting has changed.
+"""
 
 from __future__ import annotations
 
@@ -41,7 +44,7 @@ from mesh.scenes.folder import scene_file
 from mesh.system import files as system_files
 from mesh.system import resources
 
-if TYPE_CHECKING:  # bring numpy, which whole frames do without
+if TYPE_CHECKING:  # these import numpy, which whole frames do not need
     from mesh.engines.blender.pieces import PieceRenderer
     from mesh.engines.blender.reuse.frames import SavedFrame
     from mesh.engines.blender.reuse.saved_keys import SavedScene
@@ -113,16 +116,16 @@ class BlenderSession(Session):
         self._blender = early.program if early else None
         self._log = early.log if early else LogSplitter()
         self._loaded = scene.folder
-        """Of the file that it has open, which may be that of an earlier job."""
+        """The folder of the file that Blender has open, which may belong to an earlier job."""
         self._headway = ProgressEstimator(1)
         self._files: list[str] = []
-        """Those that every frame has."""
+        """The files that every frame has."""
         self._devices: list[str] = []
-        """The kinds that Cycles renders on; none for other renderers."""
+        """The kinds of device that Cycles renders on. It is empty for other renderers."""
         self._first = self._probed = 0
-        """Bytes that Blender had after its first frame, and after its first probe; 0 before."""
+        """Blender's memory use in bytes after its first frame and after its first probe, or 0 until then."""
         self._about: dict[str, Any] | None = None
-        """What it says of how its frames are cut; None where they are not."""
+        """Blender's description of how the frames are split, or None if they are not split."""
         self._open_pieces: PieceRenderer | None = None
         self._monitor = early.monitor if early else FileMonitor(scene.work)
         self._warnings = SceneWarnings()
@@ -413,7 +416,7 @@ class BlenderSession(Session):
 
     def _finished(self, unit: Unit, control: Control, function: str, **arguments: object) -> Files:
         """The files that Blender writes of a frame."""
-        system_files.remove_tree(self._scene.work / _FRAME)  # of an attempt that failed
+        system_files.remove_tree(self._scene.work / _FRAME)  # left by a failed attempt
 
         def wanted() -> bool:
             return control.limit() > unit.start
@@ -469,7 +472,7 @@ class BlenderSession(Session):
 
         def hear(about: str, status: Any) -> None:
             watch.heard(about)
-            if about == "begun":  # whatever it said before was of something else
+            if about == "begun":  # earlier status lines were about other work
                 headway.begin(time.monotonic())
             elif about == "kernels":
                 end_kernel_wait()
@@ -493,7 +496,8 @@ class BlenderSession(Session):
         return answer
 
     def _give_back_memory(self, held: int) -> None:
-        """End a Blender that has grown to so many bytes: the next frame gets a new one."""
+        """Close Blender if its memory use, `held` bytes, has grown too much. The next frame starts a new
+        one."""
         self._first = self._first or held
         if outgrown(self._first, held, resources.physical_memory()):
             self._log.write(
@@ -554,7 +558,10 @@ def _one_blender_does(before: Scene[Options], now: Scene[Options]) -> bool:
 
 
 def outgrown(first: int, held: int, total: int) -> bool:
-    """Whether a Blender that had `first` bytes after its first frame holds so much that it is to begin anew: what that costs is
-    spread over several frames, and the machine is not filled up meanwhile."""
+    """Return whether Blender's memory use has grown enough to restart it.
+
+    It used `first` bytes after its first frame, and now uses `held` of the machine's `total`. The thresholds
+    spread the cost of a restart over several frames without letting the machine's memory fill up.
+    """
     grown = held - first
     return grown > max(first / 2, 1e9) or (grown > total / 20 and held > total * 0.7)

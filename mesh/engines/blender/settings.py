@@ -1,4 +1,4 @@
-"""What Blender is told beside the file: whatever is left out is as the file has it."""
+"""The options of a Blender job. An option that is not set keeps the value in the file."""
 
 from __future__ import annotations
 
@@ -62,7 +62,7 @@ class Device(Enum):
 
 
 class RenderEngine(Enum):
-    """Those that come with Blender."""
+    """The render engines that are built into Blender."""
 
     CYCLES = "cycles"
     EEVEE = "eevee"
@@ -87,9 +87,9 @@ class SamplingMode(Enum):
 
 
 MAX_CUTS = 500
-"""So many camera cuts fit into a job's options. With more, every frame counts as a cut."""
+"""The number of camera cuts that fit into a job's options. With more, every frame counts as a cut."""
 MAX_SIMULATIONS = 1000
-"""In one bake. Their keys must fit into a job's options."""
+"""The maximum number of simulations in one bake. Their keys must fit into a job's options."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,7 +118,7 @@ class CameraCuts:
     """The scene's first frame, or an earlier one that was requested. No frame starts with the camera of a frame before it."""
     scene_step: Annotated[int, Range(1, 1 << 21)]
     frames: Annotated[tuple[int, ...], AtMost(MAX_CUTS)] | None
-    """Those that have another camera than the frame before. None if any frame may."""
+    """The frames whose camera differs from the previous frame's, or None if that may be true of any frame."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -173,13 +173,15 @@ class Options:
     saved_by: tuple[int, ...] = ()
     """The version that saved the file, such as (4, 5)."""
     looked_by: tuple[int, ...] = ()
-    """And the one that looked through it at submit."""
+    """The version that inspected the file at submission."""
     colors: str = ""
-    """The OpenColorIO configuration among the job's files; none for Blender's own."""
+    """The OpenColorIO configuration among the job's files. It is empty for Blender's own."""
     home: str = ""
-    """Where the job's folder lies on the machine that submitted it; none where the file has no absolute paths."""
+    """The path of the job's folder on the submitting machine. It is empty if the file has no absolute
+    paths."""
     origin: str = ""
-    """The same for all versions of one file: a digest of its path on that machine."""
+    """A digest of the file's path on the submitting machine, which is the same for all versions of one
+    file."""
     corrected: bool = added(False, Feature.BLENDER_CORRECTIONS)
     """Release 0.1.0 would fail this job or render it wrongly, so its nodes must not take part."""
     needs_file_map: bool = added(False, Feature.ADDED_FILES)

@@ -17,7 +17,7 @@ NEWEST_TESTED = NEWEST_TO_INSTALL
 
 
 def numbers(version: str) -> tuple[int, ...]:
-    """To compare versions by: (4, 5, 18) for `4.5.18-debian12`."""
+    """Return a version as a tuple for comparison: (4, 5, 18) for `4.5.18-debian12`."""
     return tuple(int(part) for part in version.partition("-")[0].split(".") if part.isdecimal())
 
 
@@ -26,7 +26,8 @@ def dotted(version: tuple[int, ...]) -> str:
 
 
 def _is_plain(version: str) -> bool:
-    """`4.5` and `4.5.18` stand for all builds that begin so; any other name for one build alone."""
+    """Return whether this is a bare version such as `4.5` or `4.5.18`, which matches every build with that
+    prefix. Any other name matches exactly one build."""
     return re.fullmatch(r"[0-9]+\.[0-9]+(\.[0-9]+)?", version) is not None
 
 
@@ -45,8 +46,12 @@ def how_to_install(build: str) -> str:
 
 
 def choose(options: Options, builds: Sequence[str]) -> str:
-    """The version asked for; else the one that saved the file, of any patch level; else the next newer one, since an older one
-    may not know what is in the file. Of equals the first. Raises NoBuild."""
+    """Choose the build that renders a job. Raises NoBuild.
+
+    If the job requests a version, that version is used. Otherwise it is the version that saved the file, at
+    any patch level, or else the next newer one, because an older one may not support everything in the file.
+    If several builds match, the first wins.
+    """
     if options.blender:
         wanted = numbers(options.blender)
         fitting = [build for build in builds if build == options.blender]
@@ -66,7 +71,8 @@ def choose(options: Options, builds: Sequence[str]) -> str:
 
 
 def other_than_looked(options: Options, build: str) -> str:
-    """In words, where it is of another version than the one that said which passes pieces have: it may have others."""
+    """Return a message if `build` is not the version that inspected the file, or else an empty string. The
+    inspection determined the passes of the pieces, and another version may have different passes."""
     renders, looked = dotted(numbers(build)[:2]), dotted(options.looked_by)
     if renders == looked:
         return ""
@@ -78,7 +84,7 @@ def other_than_looked(options: Options, build: str) -> str:
 
 
 def other_than_saved(options: Options, build: str) -> str:
-    """In words, where nobody has asked for a version, and it is not the one that saved the file."""
+    """Return a note if no version was requested and `build` is not the version that saved the file."""
     saved = options.saved_by[:2]
     if options.blender or saved in ((), numbers(build)[:2]):
         return ""
@@ -96,7 +102,8 @@ def untested(build: str) -> str:
 
 
 def too_old(options: Options) -> str:
-    """A sentence, where the version that is asked for is of an older generation than the file: such Blenders crash on it."""
+    """Return a message if the requested major version is older than the file's. Such a Blender crashes on
+    the file."""
     asked, saved = numbers(options.blender)[:2], options.saved_by[:2]
     if len(asked) < 2 or asked[:1] >= saved[:1]:
         return ""
@@ -109,7 +116,8 @@ def too_old(options: Options) -> str:
 
 
 def older_than_file(options: Options) -> str:
-    """In words, where the version that is asked for may not know all that is in the file."""
+    """Return a warning if the requested version is older than the file's, and so may not support
+    everything in it."""
     asked, saved = numbers(options.blender)[:2], options.saved_by[:2]
     if len(asked) < 2 or asked >= saved:
         return ""
@@ -128,7 +136,8 @@ def _which(options: Options) -> str:
 
 
 def how_to_get(options: Options, where: str = "on each machine that should render") -> str:
-    """A Blender that `choose` takes: the very one that is asked for, else one that opens the file; the newest where nothing is known."""
+    """Return advice on getting a Blender that `choose` accepts: the requested version, or else one that
+    opens the file, or the newest if the file's version is unknown."""
     if options.blender and not _is_plain(options.blender):
         return marked("Set --blender to a version such as 4.5, or to a build that `mesh engines` lists.")
     version = options.blender or dotted(max(options.saved_by[:2] or NEWEST_TO_INSTALL, OLDEST_TO_INSTALL))

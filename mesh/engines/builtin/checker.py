@@ -1,7 +1,9 @@
-"""The checker process: `python -m mesh.engines.builtin.checker`. Looks through one scene before anything of it is sent.
+"""The checker process, `python -m mesh.engines.builtin.checker`, which checks one scene before any of it is
+sent.
 
-It reads the files by the very code that renderers read them with, so that whatever keeps one from rendering the scene is
-known at submit. A child of whoever submits, which loads no image library, and whom no damaged file can end.
+It reads the files with the same code as the renderers, so errors that would stop a renderer are found at
+submission. It is a child of the submitting process, so that process loads no image library and a damaged file
+cannot crash it.
 """
 
 from __future__ import annotations

@@ -1,4 +1,4 @@
-"""The submitter's end of the checker: a child process that holds the libraries which read scenes."""
+"""The submitter's client for the checker, a child process that loads the libraries that read scenes."""
 
 from __future__ import annotations
 
@@ -19,8 +19,11 @@ class CheckerDied(MeshError):
 
 
 def look_through(request: CheckScene) -> Findings | None:
-    """What is wrong with a scene that can be rendered all the same; None where it is too large for this machine, which
-    others need not mind. Raises SceneRefused with the sentence that every renderer would say, CheckerDied."""
+    """Check a scene in a child process, and return the problems that do not prevent rendering.
+
+    Returns None if the scene is too large for this machine, since other machines may still render it. Raises
+    SceneRefused with the message that every renderer would give, and CheckerDied.
+    """
     answer, status = ask((sys.executable, "-P", "-m", "mesh.engines.builtin.checker"), request)
     if isinstance(answer, OpenRefused):
         raise SceneRefused(reason=answer.reason)

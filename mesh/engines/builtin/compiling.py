@@ -25,13 +25,14 @@ def end_with_parent() -> None:
 
 def main() -> None:
     end_with_parent()
-    # Takes a second, and no thread could end it before.
+    # This import takes a second, so it comes after the start of the thread that can end this process.
     from mesh.render.blank import compile_paths
 
-    # Compiling makes millions of objects that stay; to look through them again and again takes a sixth of the time.
+    # Compiling creates millions of long-lived objects. Scanning them repeatedly would take a sixth of the
+    # time.
     gc.set_threshold(100_000, 20, 20)
     compile_paths()
-    # An orderly end would wait for the thread.
+    # A normal exit would wait for the thread.
     os._exit(0)
 
 

@@ -1,6 +1,6 @@
-"""What keeps a scene from being rendered, found before it is sent; and which images people have to do without.
+"""Checks a scene before it is sent, for errors that prevent rendering and for images that cannot be read.
 
-Runs in the command's process, and leaves the reading to another (`mesh/engines/builtin/checker.py`).
+It runs in the command's process. A child process reads the files (`mesh/engines/builtin/checker.py`).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from mesh.scenes.errors import MissingFiles
 from mesh.scenes.pack import counted, listed
 
 _POSED = 8
-"""Frames of a job, evenly spread, at which its scene is posed."""
+"""The maximum number of evenly spaced frames at which the scene is posed for the check."""
 
 
 class UnreadableImages(MeshError):
@@ -30,19 +30,21 @@ class UnreadableImages(MeshError):
 
 
 def examine(wish: Wish[Options], plan: Plan[Options], files: Mapping[str, Path]) -> Plan[Options]:
-    """The plan with the images that it goes on without, and with what else to tell the user. `files` are those that are there.
+    """Return the plan, extended with the images to render without and with notes for the user. `files` are
+    the scene's files that exist.
 
-    Raises what any renderer would find wrong with the scene, and UnreadableImages.
+    Raises UnreadableImages, and any error that every renderer would report for this scene.
     """
     entry = wish.scene.name
     local = tuple((name, str(file)) for name, file in files.items())
     posed = plan.frames[:: -(-len(plan.frames) // _POSED)]
-    # What is wrong with its choices and its environment is known already.
+    # Errors in the chosen camera, clip, variant and environment are already known, so do not check those
+    # again.
     looked = replace(plan.options, camera="", clip="", variant="") if plan.problems else plan.options
     looked = replace(looked, environment="") if slips(wish) else looked
     findings = look_through(CheckScene(entry, local, pack(looked), posed))
     if findings is None:
-        # It is too large to be read here: that its files are there is all that is known.
+        # The scene is too large to read on this machine, so only check that its files exist.
         absent = [file.name for file in plan.files if file.name not in files]
         if absent:
             raise MissingFiles(file=entry, count=counted(absent, "image"), names=listed(absent))
@@ -58,6 +60,6 @@ def examine(wish: Wish[Options], plan: Plan[Options], files: Mapping[str, Path])
             ]
             raise UnreadableImages(file=entry, count=count, names=names, wanted=missing)
         told.append(f"it is rendered without {count}: {names}")
-    notes = (*findings.warnings, *told, *plan.notes)  # some of which are the first again
+    notes = (*findings.warnings, *told, *plan.notes)  # `plan.notes` may repeat warnings
     options = replace(plan.options, without=tuple(one.place for one in lacking))
     return replace(plan, options=options, notes=tuple(dict.fromkeys(notes)))

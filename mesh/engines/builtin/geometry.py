@@ -40,7 +40,8 @@ Number = TypeVar("Number", np.float32, np.int32)
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Shining:
-    """Triangles of the scene that shine: records, ids and powers, as `mesh.render.lights` wants them."""
+    """The scene's emissive triangles: records, IDs and powers, in the form that `mesh.render.lights`
+    expects."""
 
     records: F32
     ids: NDArray[np.int32]
@@ -49,7 +50,8 @@ class Shining:
 
 @dataclass(frozen=True, slots=True)
 class _Place:
-    """Where a mesh's rows begin: of triangles, vertices, second uvs and colours; -1 where it has none."""
+    """A mesh's first row in the arrays of triangles, vertices, second UVs and colours. It is -1 for data
+    that the mesh lacks."""
 
     triangle: int
     vertex: int
@@ -95,7 +97,7 @@ class GeometryKeeper:
         `materials` replace those of the scene, and may differ from them in their emission.
         """
         instances = snapshot.instances
-        # First the trees, whose making takes more memory than what is kept of them.
+        # Build the trees first, because building them takes more memory than the finished trees do.
         trees = [self._tree(instance) for instance in instances]
         self._deformed = {
             one.deformed: tree for one, tree in zip(instances, trees, strict=True) if one.deformed
@@ -208,7 +210,7 @@ class GeometryKeeper:
 
 
 class _Lamps:
-    """Gathers the triangles that shine."""
+    """Collects the emissive triangles."""
 
     def __init__(self) -> None:
         self._records: list[F32] = []
@@ -217,7 +219,8 @@ class _Lamps:
         self._count = 0
 
     def add(self, instance: int, record: F32, mesh: Mesh, material: Material) -> int:
-        """The number of its first triangle among those that shine, -1 if it is dark."""
+        """Add an instance's triangles as lights. Returns the index of its first emissive triangle, or -1
+        if the material emits no light."""
         if not shines(material):
             return -1
         side = BOTH_SIDES if material.double_sided else float(record[FLIP])

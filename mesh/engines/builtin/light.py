@@ -28,12 +28,12 @@ Points = NDArray[np.float64]
 SKY = "sky"
 _CIRCLE = 32
 _FILM_HEIGHT = 0.024
-"""Of 35 mm film, in metres: what f-stops are commonly understood of."""
+"""The height of 35 mm film in metres, which is the usual reference for f-stops."""
 
 
 def read_environment(scene_dir: Path, scene: SceneDescription, settings: RenderSettings) -> Environment:
-    """The environment that the settings ask for; darkness where the scene brings its own light. Raises NotOfScene,
-    NoPanorama."""
+    """Return the environment that the settings name. The default is black if the scene has its own lights,
+    and otherwise the sky. Raises NotOfScene, NoPanorama."""
     name = settings.environment
     if not name:
         own = bool(scene.at(0.0).lights) or any(max(m.emissive) > 0.0 for m in scene.materials)
@@ -45,7 +45,7 @@ def read_environment(scene_dir: Path, scene: SceneDescription, settings: RenderS
 
 
 def gather_lights(snapshot: Snapshot, placed: Placed, environment: Environment) -> Lights:
-    """All lights of the moment, with their powers inside the scene's bounding sphere."""
+    """Return all lights of the snapshot, weighted by their power inside the scene's bounding sphere."""
     disc = _disc(placed)
     records = np.zeros((len(snapshot.lights), PUNCTUAL), np.float32)
     powers = []
@@ -56,13 +56,15 @@ def gather_lights(snapshot: Snapshot, placed: Placed, environment: Environment) 
     sky = float(environment.mean) * math.pi * disc
     total = _sum(own.tolist())
     if sky > 0.0 and total > 0.0:
-        # Power is a crude guide to what matters where; neither kind may starve the other.
+        # Power only roughly predicts importance, so keep the sky and the scene's lights from starving each
+        # other of samples.
         sky = min(max(sky, 0.25 * total), 4.0 * total)
     return make_lights(sky, own, records, placed.shining.records, placed.shining.ids)
 
 
 def white_level(snapshot: Snapshot, placed: Placed, environment: Environment) -> float:
-    """About what radiance a white wall in this light shows: all power, over the disc that the scene fills."""
+    """Estimate the radiance of a white wall in this scene, by spreading the power of all lights over the
+    scene's cross section."""
     disc = _disc(placed)
     if disc == 0.0:
         return 0.0
@@ -77,7 +79,7 @@ def _disc(placed: Placed) -> float:
 
 
 def _sum(values: Iterable[float]) -> float:
-    """In order, which no vectorised sum promises."""
+    """Sum strictly in order, which a vectorised sum does not guarantee."""
     total = 0.0
     for value in values:
         total += value
@@ -102,10 +104,11 @@ def _punctual(light: Light, disc: float) -> tuple[list[float], float]:
 def choose_pose(
     snapshot: Snapshot, box: Box, settings: RenderSettings, frame: float, points: Points | None = None
 ) -> Pose:
-    """The camera the settings name, the first, or one that frames `points` (the corners of `box` where None); turned
-    around the box for a turntable.
+    """Return the pose of the camera that the settings name, or else the first camera, or else one that frames
+    `points` (by default the corners of `box`). A turntable rotates it around the box.
 
-    The box is of one moment, the same for all frames: a camera that framed each frame anew would jitter.
+    The box is taken at one time and used for all frames, because a camera that reframed each frame would
+    jitter.
     """
     pose = _pose(snapshot, box, settings, _corners(box) if points is None else points)
     if settings.turn:
@@ -115,7 +118,8 @@ def choose_pose(
 
 
 def _with_lens(pose: Pose, box: Box, settings: RenderSettings) -> Pose:
-    """The pose with a lens of the f-stop asked for, focused as far away as asked, or as the middle of the scene is."""
+    """Return the pose with a lens of the requested f-stop, focused at the requested distance or else on
+    the centre of the scene."""
     if pose.height is not None:
         return pose  # a parallel camera has no focal length
     sine, cosine = sin_cos(pose.yfov / 2.0)
@@ -127,7 +131,8 @@ def _with_lens(pose: Pose, box: Box, settings: RenderSettings) -> Pose:
 
 
 def choose_camera(snapshot: Snapshot, settings: RenderSettings) -> Camera | None:
-    """The camera the settings name, or the first; None where the scene has none. Raises CameraUnknown."""
+    """Return the camera that the settings name, or else the first, or None if the scene has none. Raises
+    CameraUnknown."""
     for camera in snapshot.cameras:
         if not settings.camera or camera.name == settings.camera:
             return camera
@@ -154,7 +159,8 @@ def _corners(box: Box) -> Points:
 
 
 def _around(box: Box, points: Points) -> Points:
-    """The cylinder in which the points turn, so that a turntable shows all of it all the time."""
+    """Return points on the cylinder that `points` sweep as they rotate, so that a turntable always shows
+    the whole scene."""
     low, high = box
     x, z = (low[0] + high[0]) / 2.0, (low[2] + high[2]) / 2.0
     away = (points[:, 0] - x) * (points[:, 0] - x) + (points[:, 2] - z) * (points[:, 2] - z)

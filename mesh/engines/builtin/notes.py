@@ -1,4 +1,4 @@
-"""What a frame's files say beside its pixels: facts for their metadata, and names for Cryptomatte."""
+"""The metadata in a frame's files: render attributes, and names for Cryptomatte."""
 
 from __future__ import annotations
 
@@ -19,7 +19,8 @@ F32 = NDArray[np.float32]
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Names:
-    """Names by object and material id, and what stands for them in mattes: float32 (objects,) and (materials,)."""
+    """Names by object and material ID, and their Cryptomatte hashes as float32 (objects,) and
+    (materials,)."""
 
     objects: tuple[str, ...]
     materials: tuple[str, ...]
@@ -52,7 +53,7 @@ def _hashes(names: Sequence[str]) -> F32:
 def seen_names(
     moments: Sequence[Names], layers: tuple[Layer, ...], buckets: Sequence[F32]
 ) -> tuple[tuple[str, tuple[str, ...]], ...]:
-    """For each matte among `layers` the names that the pixels show, sorted."""
+    """Return, for each matte in `layers`, the sorted names that occur in the pixels."""
     channels = channels_of(layers)
     found = []
     for layer in layers:
@@ -70,7 +71,7 @@ def seen_names(
 
 
 def frame_facts(frame: int, settings: RenderSettings, camera: str, pose: Pose) -> tuple[tuple[str, str], ...]:
-    """Pairs for the file's metadata, none of which depends on who rendered what, when or where."""
+    """Return the file's metadata as pairs. None of it depends on which node rendered what, or when."""
     facts = {
         "mesh:frame": str(frame),
         "mesh:time": f"{(frame - 1) / settings.fps:.6f}",

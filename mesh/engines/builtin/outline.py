@@ -1,5 +1,6 @@
-"""The points by which a scene without a camera is framed: its vertices; boxes around them where they are many, and one
-box around all where even these are."""
+"""Finds the points that are used to frame a scene without a camera. They are its vertices, or the corners
+of each mesh's bounding box if there are too many. If even those are too many, the scene's overall box is
+used."""
 
 from __future__ import annotations
 
@@ -11,12 +12,12 @@ from mesh.scenes.description import SceneDescription, Snapshot
 Points = NDArray[np.float64]
 
 _MOST = 4_000_000
-"""Points that are looked at one by one."""
+"""The maximum number of points to process individually."""
 
 
 def outline(scene: SceneDescription, snapshot: Snapshot) -> Points | None:
-    """Points (n, 3) in the world that hold all of the scene at one moment; None where there is nothing, or more than
-    can be looked at."""
+    """Return world-space points (n, 3) that enclose the scene at one time, or None if it is empty or has
+    too many instances."""
     if 8 * len(snapshot.instances) > _MOST:
         return None
     boxes: dict[int, Points] = {}

@@ -1,6 +1,7 @@
-"""What the built-in path tracer makes of a wish: the scene's files, the choices in it, and what to tell of it.
+"""Plans a job for the built-in path tracer: finds the scene's files, checks the choices, and collects notes
+for the user.
 
-Runs in the command's process: reads the scene's JSON, and no pixels or vertices.
+It runs in the command's process, and reads the scene's JSON but no pixels or vertices.
 """
 
 from __future__ import annotations
@@ -27,11 +28,12 @@ COMPUTED_SKY = "sky"
 _SIZE = (960, 540)
 _BUCKET = 64
 _EVERYBODY_HAS = 4_000_000_000
-"""Bytes of memory: a scene that needs no more asks for none."""
+"""The memory in bytes that every machine is assumed to have. A scene that needs no more states no
+requirement."""
 
 
 def plan(wish: Wish[Options]) -> Plan[Options]:
-    """Raises what `mesh.scenes` finds wrong with the scene."""
+    """Raises the errors that `mesh.scenes` finds in the scene."""
     options, frames = wish.options, wish.frames or (1,)
     info = inspect(wish.scene, scene=options.scene)
     lit = options.environment not in ("", COMPUTED_SKY)
@@ -69,7 +71,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
 
 
 def slips(wish: Wish[Options]) -> tuple[MeshError, ...]:
-    """Options that exclude each other, or mean nothing alone; and an environment that is none."""
+    """Return errors for options that conflict or have no effect on their own, and for a missing or invalid
+    environment image."""
     options = wish.options
     found = unsummable(options) if wish.progressive else []
     if options.shutter > 0.0 and options.noise > 0.0:
@@ -128,7 +131,7 @@ def _too_large_to_sum(picture: Picture) -> list[MeshError]:
 
 
 def _problems(options: Options, info: SceneInfo) -> list[MeshError]:
-    """Choices that this scene does not offer."""
+    """Return errors for a chosen camera, clip or variant that the scene lacks."""
     found: list[MeshError] = []
     checks = ((options.camera, info.check_camera), (options.clip, info.check_clip))
     for name, check in (*checks, (options.variant, info.check_variant)):

@@ -1,4 +1,4 @@
-"""One sample traced again by the kernel that rendered it, and its path told in words and numbers."""
+"""Traces one sample again with the kernel that rendered it, and describes its path step by step."""
 
 from __future__ import annotations
 
@@ -36,7 +36,8 @@ _NUMBERS: dict[Event, tuple[tuple[str, int], ...]] = {
 _COLUMNS = columns_of(())
 _LIGHT = columns_of(LIGHT)
 _SAME = 0.9999
-"""Cosine, and share of a distance, from which on two directions or places are taken to be one."""
+"""The tolerance for treating two directions (as a cosine) or two positions (as a fraction of the distance)
+as equal."""
 _WHY = {
     Why.DEEP: "the path is as long as it may be",
     Why.UNLIT_SURFACE: "the surface is unlit",
@@ -47,7 +48,8 @@ _WHY = {
 
 
 def replay(scene: Scene[Options], frame: int, x: int, y: int, sample: int) -> Story:
-    """Raises MeshError where the scene or the settings are wrong."""
+    """Trace one sample again and describe its path. Raises MeshError if the scene or the settings are
+    invalid."""
     settings = RenderSettings.of(scene.options, scene.picture)
     renderer = BuiltinRenderer(scene.folder, scene.entry, settings, (frame,), 1)
     try:
@@ -84,13 +86,13 @@ def _trace(
 
 
 def _passes(tally: Tally) -> tuple[tuple[str, tuple[float, ...]], ...]:
-    """Where in the picture's light passes a sample is seen, and how much of it."""
+    """Return the light passes that a sample contributes to, each with its contribution."""
     colors = ((layer, light_of(tally, layer)[0] / UNIT) for layer in LIGHT)
     return tuple((layer.value, tuple(color.tolist())) for layer, color in colors if color.any())
 
 
 def _taken(shot: Shot, x: int, y: int) -> int:
-    """How many samples the film takes of a pixel, which adaptive sampling decides."""
+    """Return the number of samples that a pixel gets, which adaptive sampling decides."""
     bench, tally = make_bench(), make_tally(1, _COLUMNS)
     for moment, world in shot.worlds:
         add_samples(world, x, y, x + 1, y + 1, moment.start, moment.stop, tally, bench, None)
@@ -98,7 +100,7 @@ def _taken(shot: Shot, x: int, y: int) -> int:
 
 
 def _brightest(shot: Shot, x: int, y: int, taken: int) -> int:
-    """The sample that brings most light, the first of equals."""
+    """Return the brightest sample. The first one wins a tie."""
     bench, best, most = make_bench(), 0, -1
     for sample in range(taken):
         sums = _trace(shot.worlds[_moment_of(shot, sample)][1], x, y, sample, bench).sums
@@ -109,12 +111,12 @@ def _brightest(shot: Shot, x: int, y: int, taken: int) -> int:
 
 
 def _moment_of(shot: Shot, sample: int) -> int:
-    """Where among the shot's worlds the one is in which the sample is taken."""
+    """Return the index in `shot.worlds` of the time step in which the sample is taken."""
     return next(at for at, (moment, _) in enumerate(shot.worlds) if moment.start <= sample < moment.stop)
 
 
 class _Teller:
-    """Turns rows of a log into steps, with the names of things."""
+    """Converts the rows of a log into steps, with the names of objects, materials and lights."""
 
     def __init__(self, world: World, names: Names, snapshot: Snapshot) -> None:
         self._world = world
@@ -150,7 +152,7 @@ class _Teller:
         )
 
     def _light(self, direction: tuple[float, ...], distance: tuple[float, ...] | None) -> str:
-        """What light is in that direction and at that distance of the last vertex."""
+        """Return the name of the light at this direction and distance from the last vertex."""
         for light in self._snapshot.lights:
             matrix = light.transform
             if light.kind is LightKind.DIRECTIONAL:

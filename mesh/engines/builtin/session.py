@@ -25,7 +25,8 @@ from mesh.sums.sums import Sums
 
 class BuiltinSession(SummingSession, LiveSession):
     def __init__(self, scene: Scene[Options], kernels: Path) -> None:
-        """Compiled kernels are in the folder `kernels`. Raises MeshError where the scene or the settings are wrong."""
+        """Compiled kernels are kept in the folder `kernels`. Raises MeshError if the scene or the settings
+        are invalid."""
         self._kernels = kernels
         self._first_frame = scene.frames[0] if scene.frames else 1
         self._helper = compile_ahead(kernels, (sys.executable, "-P", "-m", "mesh.engines.builtin.compiling"))
@@ -35,7 +36,7 @@ class BuiltinSession(SummingSession, LiveSession):
         except BaseException:
             end_helper(self._helper)
             raise
-        # What people should know of the scene they were told at submit.
+        # Warnings about the scene itself were already shown at submission.
         self.warnings = compile_notice(kernels)
 
     def render(self, unit: Unit, control: Control) -> Payload:
@@ -76,7 +77,8 @@ class BuiltinSession(SummingSession, LiveSession):
 
     @contextmanager
     def _compiling(self, unit: Unit, control: Control) -> Iterator[Callable[[float], None]]:
-        """Around what may have kernels compiled; gives what is to be told of progress, which ends that."""
+        """Wrap a call that may compile kernels, and so holds the compile lock. Yields a progress callback,
+        whose first call marks the end of compilation."""
         with compile_in_turn(self._kernels, lambda: control.limit() <= unit.start) as compiled:
 
             def progress(fraction: float) -> None:

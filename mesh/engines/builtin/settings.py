@@ -1,4 +1,4 @@
-"""What the built-in path tracer is told beside the scene. Lengths in scene units, angles in degrees."""
+"""The options of the built-in path tracer. Lengths are in scene units, and angles in degrees."""
 
 from __future__ import annotations
 
@@ -14,12 +14,13 @@ from mesh.model.units import Grid
 from mesh.render.layers import LIGHT, Layer, in_order
 
 _ALWAYS = frozenset(("albedo", "normal", "depth", "samples", "ids"))
-"""What every frame has; asking for it is no mistake."""
+"""The layers that every frame has. Requesting one of them is not an error."""
 _SETS = {"all": tuple(Layer), "light": LIGHT}
 
 
 def read_layers(text: str) -> tuple[Layer, ...]:
-    """`position,direct`, or `light` for the parts of light, or `all`. Raises ValueError."""
+    """Parse a list of layers such as `position,direct`. `light` selects the light layers, and `all` every
+    layer. Raises ValueError."""
     names = {part.strip().lower() for part in text.split(",")} - _ALWAYS
     try:
         return in_order(layer for name in names for layer in _SETS.get(name) or (Layer(name),))
@@ -39,7 +40,8 @@ class Options:
     environment: str = option(
         "", "Light the scene with an equirectangular image or a procedural sky.", metavar="FILE|sky"
     )
-    """In a job a path inside the scene's folder; empty for the scene's own light, and the sky where it has none."""
+    """In a job, this is a path inside the scene's folder. If it is empty, the scene's own lights are used,
+    or the sky if it has none."""
     environment_rotation: Annotated[float, Range(-360, 360)] = option(
         0.0, "Rotate the environment.", metavar="DEGREES"
     )
@@ -80,11 +82,12 @@ class Options:
         "In bright scenes the limit is relative to white. 0 turns clamping off.",
         metavar="RADIANCE",
     )
-    """In a scene lit so brightly that white things shine more than 1, so many times that."""
+    """If the scene is so bright that a white surface has a radiance above 1, the limit is multiplied by
+    that radiance."""
     f_stop: Annotated[float, Range(0, 256)] = option(
         0.0, "Aperture for depth of field, such as 2.8. Default: the scene's setting."
     )
-    """On film 24 mm high."""
+    """It assumes a film height of 24 mm."""
     focus: Annotated[float, Range(0, 1e6)] = option(
         0.0,
         "Focus distance, used with --f-stop. Default: the middle of the scene.",
@@ -95,15 +98,16 @@ class Options:
         "How long the shutter stays open, for motion blur. A film camera uses 0.5.",
         metavar="FRAMES",
     )
-    """Around the frame's moment."""
+    """The interval is centred on the frame's time."""
     motion_steps: Annotated[int, Range(2, 256)] = option(
         16, "Number of time steps sampled while the shutter is open."
     )
-    """Samples are shared out among them."""
+    """The samples are divided among these steps."""
     without: tuple[str, ...] = ()
-    """Images of the scene file that it is rendered without, as `images[3]`: they could not be read at submit."""
+    """The scene's images that could not be read at submission and are left out, such as `images[3]`."""
     turn: Annotated[int, Range(0, 1 << 31)] = 0
-    """Frames in a turntable's turn, which begins at frame 1: so a part of the frames shows the same pictures."""
+    """The number of frames in one turntable revolution, which begins at frame 1. It is stored so that a
+    subset of the frames shows the same images."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,8 @@ class Moment:
 
 
 def moments(frame: int, settings: RenderSettings) -> tuple[Moment, ...]:
-    """The shutter is open around the frame's time, half of it before; nothing is before frame 1."""
+    """Return a frame's time steps. The shutter interval is centred on the frame's time, and no step is
+    before frame 1."""
     count = min(max(settings.motion_steps, 1), settings.samples) if settings.shutter > 0.0 else 1
     edges = [settings.samples * k // count for k in range(count + 1)]
     return tuple(

@@ -1,4 +1,4 @@
-"""What is left to render of a unit: which pixels a thread takes next."""
+"""Divides a unit's pixels into strips, and hands them out to the render threads."""
 
 from __future__ import annotations
 
@@ -21,10 +21,10 @@ class Strip:
 
 
 class Strips:
-    """Those of a unit, bucket by bucket. Any thread may call anything."""
+    """The strips of one unit, in bucket order. All methods are thread-safe."""
 
     def __init__(self, unit: Unit, grid: Grid, samples: int, limit: Callable[[], int]) -> None:
-        """`samples` are taken of each pixel. Buckets from `limit()` on are left out."""
+        """`samples` is the number of samples per pixel. Buckets from `limit()` onwards are skipped."""
         self._limit = limit
         self._lock = Lock()
         self._left = {index: _pixels(grid.rect(index)) for index in range(unit.start, unit.stop)}
@@ -40,13 +40,13 @@ class Strips:
         return self._left[bucket] == 0
 
     def take(self) -> Strip | None:
-        """What a thread is to render next and to `put` back; None where nothing is left."""
+        """Return the next strip to render, or None if none is left. Call `put` when it is rendered."""
         with self._lock:
             strip = next(self._strips, None)
             return None if strip is None or strip.bucket >= self._limit() else strip
 
     def put(self, strip: Strip) -> None:
-        """It is rendered."""
+        """Record that the strip is rendered."""
         with self._lock:
             self._left[strip.bucket] -= _pixels(strip.rect)
             self._to_render -= _pixels(strip.rect)

@@ -36,7 +36,7 @@ _ENDING = re.compile(r"\.[A-Za-z0-9]{1,8}")
 _VERSION = re.compile(r"[A-Za-z0-9.+_-]{0,20}")
 _FORMAT = re.compile(r"(0\d{1,2}d)?")
 _TEXT = r"\w[\w .,:+=-]{0,255}"
-"""What texts are like where the owner says nothing: none can be taken for an option, or for a path."""
+"""The default pattern for text arguments. No matching value can be mistaken for an option or a path."""
 _KEYS = (
     "run",
     "output",
@@ -72,7 +72,8 @@ class BadArgument(ValueError):
 
 @dataclass(frozen=True, slots=True)
 class Argument:
-    """What a job may fill in. A number from `low` to `high`, one of `choices`, or a text like `pattern`."""
+    """A template argument that a job may set: a number from `low` to `high`, one of `choices`, or text
+    that matches `pattern`."""
 
     default: str | None
     low: float | None = None

@@ -1,7 +1,8 @@
-"""Renders units beside each other where a machine has several lanes for them, such as its graphics cards: a host for each.
+"""Renders units in parallel on a machine with several lanes, such as graphics cards. Each lane has its own
+host.
 
-Units are begun in the order in which they are asked for. One that wants all of the machine waits until its lanes are empty, and
-what comes after it waits too.
+Units start in the order in which they were requested. A unit that needs the whole machine waits until all
+lanes are empty, and later units wait behind it.
 """
 
 from __future__ import annotations
@@ -35,7 +36,7 @@ from mesh.wire.effects import Attempt
 @dataclass(frozen=True, slots=True)
 class Sharing:
     renderers: int = 1
-    """So many render on the processor, or on each graphics card."""
+    """The number of renderers on the processor, or on each graphics card."""
     divisor: int = 1
     """The threads are divided by this."""
 
@@ -48,7 +49,7 @@ class _LaneTask(Task):
     renderers: int = 1
     """As in `Sharing`."""
     lanes: int = 1
-    """So many units of its kind are rendered at the same time."""
+    """How many units of this kind are rendered at the same time."""
     cards: tuple[int, ...] = ()
     """The numbers of the graphics cards that may render it. If it is empty, any may."""
     host: EngineHost | None = None
@@ -59,7 +60,7 @@ class _LaneTask(Task):
 
 
 class EngineHosts:
-    """Speaks as one `EngineHost` does, where all is said of these methods."""
+    """Has the same interface as a single `EngineHost`, which documents these methods."""
 
     def __init__(
         self,
@@ -73,11 +74,12 @@ class EngineHosts:
         self._tell = tell
         self.memory = 0
         self._tasks: dict[Attempt, _LaneTask] = {}
-        """First those that a host has, all of one number of lanes."""
+        """The unfinished tasks. Those that are assigned to a host come first, and have the same number of
+        lanes, unless that number has just changed for their job."""
         self._waiting: deque[Attempt] = deque()
-        """Those that none has; some of them may have been given up."""
+        """The attempts that are not assigned to a host yet. Some may have been cancelled."""
         self._hosts: list[EngineHost] = []
-        """By their lanes. The first also has whatever is rendered alone."""
+        """The hosts, indexed by lane. The first also renders the units that use the whole machine."""
         self._added: set[int] = set()
         """The lanes that share a device with a lower one."""
         self._to_run, self._run = trio.open_memory_channel[EngineHost](1 << 16)
@@ -146,12 +148,13 @@ class EngineHosts:
         return engine(manifest.engine).uses_gpu(build_of(self._builds, manifest), manifest.needs)
 
     def max_renderers(self, manifest: Manifest, on_card: int) -> int:
-        """Each needs a thread."""
+        """Return the maximum number of renderers on each device. Each renderer needs at least one thread."""
         most = max(1, self.threads // self.device_count(manifest))
         return min(most, on_card) if self.uses_gpu(manifest) else most
 
     def may_add_renderers(self, manifest: Manifest) -> bool:
-        """Whether a job may get them without the owner's word. With reuse, a frame is most often copied from the one before."""
+        """Return whether a job may get extra renderers without the owner configuring them. A job with
+        reuse may not, because a frame is most often copied from the previous one."""
         is_alone = self.uses_gpu(manifest) or manifest.traits.reuses
         return engine(manifest.engine).runs_side_by_side and not is_alone
 
@@ -239,7 +242,8 @@ class EngineHosts:
         self._added.update(range(task.lanes // task.renderers, task.lanes))
 
     def _lane_for(self, task: _LaneTask) -> int | None:
-        """None while it has to wait. What is rendered alone queues in its host, which has its renderer begin the next at once."""
+        """Return the lane for a task, or None if it must wait. Single-lane tasks queue in the first host,
+        so that its renderer can start the next one at once."""
         first = next(iter(self._tasks.values()))
         is_recount = first.lanes != task.lanes > 1 and first.manifest == task.manifest
         if first.host is not None and first.lanes != task.lanes and not is_recount:

@@ -1,7 +1,7 @@
-"""Which jobs may share a renderer process: versions of one scene, of one submitter, for one build.
+"""Decides which jobs may share a renderer process: versions of one scene, from one submitter, for one build.
 
-A confined process cannot be let into another folder later. So the scenes of a series are unpacked beside each other, in a folder
-that has nothing else, and its processes read that.
+A sandboxed process cannot be given access to another folder later. So the scenes of a series are unpacked
+side by side in a folder that holds nothing else, and the series' processes may read that folder.
 """
 
 from __future__ import annotations
@@ -19,7 +19,8 @@ _SECRET = os.urandom(16)
 
 
 def scene_folder(scenes: Path, manifest: Manifest, submitter: NodeId) -> Path:
-    """Where below `scenes` a job's is unpacked. `submitter` has signed the job: what a manifest says can be forged, and that cannot."""
+    """Return the folder below `scenes` into which a job's scene is unpacked. `submitter` is the node that
+    signed the job. Unlike the manifest's contents, that cannot be forged."""
     if manifest.traits.series:
         same = submitter, manifest.submitter, manifest.traits.series, manifest.engine, manifest.build
         scenes /= _short_name(repr(same).encode())
@@ -32,5 +33,6 @@ def _short_name(identity: bytes) -> str:
 
 
 def series_folder(manifest: Manifest, scene_dir: Path) -> Path | None:
-    """What a job that was unpacked there has in common with the others of its series; None where it is of none."""
+    """Return the folder that a job in `scene_dir` shares with the rest of its series, or None if it has no
+    series."""
     return scene_dir.parent if manifest.traits.series else None

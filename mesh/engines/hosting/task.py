@@ -1,4 +1,4 @@
-"""What a host knows of a unit while it waits for a renderer, or for its answer."""
+"""A host's record of a unit that waits for a renderer or for its result."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from mesh.wire.effects import Attempt
 
 @dataclass(eq=False, slots=True)
 class Task:
-    """A unit asked for and not yet answered."""
+    """A unit that was requested and has no result yet."""
 
     attempt: Attempt
     unit: Unit
@@ -27,20 +27,20 @@ class Task:
     limit: int
     """The unit's stop, lowered by Shorten."""
     pieces: Sequence[Path]
-    """Of a frame's last step alone: the files that it is made of. They go with the task."""
+    """Only for a post-processing unit: the files with the frame's pieces. They are deleted with the task."""
     submitter: NodeId | None = None
     """The node that signed the job."""
     work: SampleWork | None = None
     divisor: int = 1
     """As in `Sharing`."""
     job: OpenJob | None = None
-    """Whose process has it; None while it waits for one."""
+    """The open job whose process has this task, or None while the task waits for one."""
     fraction: float | None = None
-    """So far it is; None where it has not told."""
+    """The completed fraction, or None if the renderer has not reported any progress."""
     patience: float | None = None
-    """Given up: the seconds that the renderer has for letting go of it."""
+    """Set when the task is cancelled: the seconds that the renderer has to stop working on it."""
     question: FindEarlier | None = None
-    """The one that is waiting for its answer."""
+    """The renderer's request for an earlier result, while it is unanswered."""
     earlier: tuple[str, ...] = ()
     """For each answer, the name of the file that the renderer may have got with it."""
     kernel_seconds: float = 0.0
@@ -73,5 +73,5 @@ class Task:
 
     @property
     def target(self) -> str:
-        """The name of the file with what was rendered."""
+        """The name of the file that receives the rendered result."""
         return f"{self.attempt}.pixels"

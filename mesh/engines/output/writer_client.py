@@ -1,4 +1,4 @@
-"""The collector's end of the frame writer: a child process that holds the image libraries."""
+"""The collector's client for the frame writer, a child process that loads the image libraries."""
 
 from __future__ import annotations
 
@@ -66,7 +66,7 @@ def _start(preload: bool) -> subprocess.Popen[bytes]:
         [sys.executable, "-P", "-m", "mesh.engines.output.writer", *(["--preload"] if preload else [])],
         stdin=subprocess.PIPE,
         stdout=subprocess.PIPE,
-        # Ctrl-C in the terminal is for the command, which decides what becomes of the frame.
+        # Ctrl-C in the terminal must reach only the command, which decides what happens to the frame.
         detached=True,
     )
 
@@ -88,16 +88,16 @@ class WriterClient:
 
     @property
     def pid(self) -> int:
-        """Of the process that writes at present."""
+        """The ID of the current writer process."""
         return self._process.pid
 
     def write(self, request: WriteFrame) -> Written:
-        """Raises WriterRefused with the sentence to show, PayloadUseless where that is about what was rendered, WriterDied if
-        the process is gone."""
+        """Write a frame. Raises WriterRefused with a message for the user, PayloadUseless if the fault is
+        in the rendered data, and WriterDied if the process has exited."""
         return self._ask(request, f"frame {request.frame}")
 
     def check(self, look: Look, colorspace: str = "") -> None:
-        """Raises WriterRefused where frames cannot be written with this look."""
+        """Raise WriterRefused if frames cannot be written with this look."""
         self._ask(CheckLook(look, colorspace), "nothing yet")
 
     def preview(self, request: MakePreview) -> Written:
@@ -115,7 +115,8 @@ class WriterClient:
         except BrokenPipeError:
             answer = None
         except BaseException:
-            # Ctrl-C. A large frame takes minutes, and its answer would be taken for that to what is asked next.
+            # On Ctrl-C, end the writer. A large frame takes minutes, and its late answer would be mistaken
+            # for the answer to the next request.
             self._give_up(request)
             raise
         if isinstance(answer, WriteFailed):
@@ -145,7 +146,7 @@ class WriterClient:
     def close(self) -> None:
         assert self._process.stdin and self._process.stdout
         self._process.stdout.close()
-        # A writer that died with a request unread leaves a broken pipe, and nothing to say about it.
+        # A writer that died with an unread request leaves a broken pipe, which is not worth reporting.
         with suppress(BrokenPipeError):
             self._process.stdin.close()
         self._process.wait()

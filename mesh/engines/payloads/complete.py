@@ -1,7 +1,7 @@
-"""Tells a finished image file from one that is empty or was cut off, as a crash or a full disk leaves it.
+"""Distinguishes a finished image file from one that a crash or a full disk has left empty or truncated.
 
-Only the file's structure is checked, because decoding thousands of frames would take minutes. An incomplete file is
-overwritten by `--skip-existing`, so a file in an unknown format counts as complete.
+Only the file's structure is checked, because decoding thousands of frames would take minutes. An incomplete
+file is overwritten by `--skip-existing`, so a file in an unknown format counts as complete.
 """
 
 from __future__ import annotations

@@ -1,6 +1,8 @@
-"""Finished files as the payload of a unit: what a renderer wrote travels as it is, under names that stay inside a folder.
+"""Packs the files that a renderer wrote into a unit's payload, unchanged. Their names cannot escape the
+output folder.
 
-A payload begins with a mark and a table, the length of each file's name, its size and the name; then the files follow.
+A payload begins with a magic number and a table, which holds each file's name length, size and name. The
+contents of the files follow.
 """
 
 from __future__ import annotations
@@ -29,7 +31,8 @@ from mesh.system.staging import publish_file
 
 MARK = b"MFF1"
 _COPY_MARK = b"MFF2"
-"""A reused frame has its number before the table. Results are rejected by digest, so it must not share that with its source."""
+"""Marks a reused frame, whose number precedes the table. Results are rejected by digest, so a copy must
+not have the same digest as its source."""
 _FRAME = struct.Struct("<q")
 _COUNT = struct.Struct("<4sI")
 _ROW = struct.Struct("<HQ")
@@ -38,10 +41,11 @@ _PICTURE = re.compile(
     r"\.(png|exr|jpe?g|tiff?|tga|bmp|gif|webp|avif|hdr|dpx|cin|jp2|j2c|rgb|sgi|psd|mov|mp4|mkv|avi|webm|mpg|ogv)",
     re.IGNORECASE,
 )
-"""Endings of what renderers write beside a frame."""
+"""The image and movie extensions that renderers write beside a frame."""
 _NOTES = (".txt", ".log", ".json", ".csv")
 _NUMBERED = re.compile(r"(?<![~\d])\d[^/]*\.[^/]*$")
-"""A file's own name with a number in it. Programs read files such as `package.json` because of their names, but none of these."""
+"""Matches a file name that contains a number. Programs read files such as `package.json` because of their
+names, but no such name has a number."""
 
 
 class BadFiles(MeshError):
@@ -72,8 +76,8 @@ class Packed:
 
 
 def pack(files: Sequence[File], copied_to: int | None = None) -> Iterator[bytes]:
-    """The payload, piece by piece; the files are gone afterwards. Raises BadTree for a name that could leave its folder,
-    OSError."""
+    """Yield the payload in chunks, and delete each source file once it is read. Raises OSError, and
+    BadTree for a name that could escape its folder."""
     sizes = [_size(file) for file in files]
     table = [_COUNT.pack(MARK, len(files))]
     if copied_to is not None:
@@ -100,8 +104,8 @@ def _size(file: File) -> int:
 
 
 def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
-    """What is in a payload of `total` bytes from anywhere: yields how many bytes it wants next, and is sent them. Raises
-    BadFiles."""
+    """Parse the table of an untrusted payload of `total` bytes, without I/O. The generator yields how many
+    bytes it needs next, and the caller sends them. Raises BadFiles."""
     mark, count = _COUNT.unpack((yield _COUNT.size))
     if mark not in (MARK, _COPY_MARK) or not 0 < count <= MOST_FILES:
         raise BadFiles(reason="its header is not in a format that this version supports")
@@ -128,7 +132,7 @@ def parse_table(total: int) -> Generator[int, bytes, tuple[Packed, ...]]:
 
 
 def read_table(payload: BinaryIO) -> tuple[Packed, ...]:
-    """What is in a payload on disk. Raises BadFiles."""
+    """Return the table of a payload on disk. Raises BadFiles."""
     return read_head(iter(partial(payload.read, 4096), b""), os.fstat(payload.fileno()).st_size)[1]
 
 
@@ -165,12 +169,15 @@ def unpack(
     work: Path | None = None,
     keep: Sequence[str] = (),
 ) -> dict[Path, bool]:
-    """Put the files of a frame where they belong: all of them, or none where one cannot be written. `frame` is what the user
-    calls it, a path without an ending; `promised` are the files that the job says each frame has. The files are written
-    in `work` first, by default beside their payload, and keep the access rights that they get there.
+    """Write a frame's files to their final paths. No file is put in place until all have been checked and
+    staged.
 
-    Gives each file, and whether it was written: one that is there already may be skipped. Those that were promised
-    are never refused, for the user was asked about them. `keep` is as in `WriteFrame`. Raises BadFiles, FileInTheWay, OSError.
+    `frame` is the frame's output path without an extension. `promised` lists the files that the job declares
+    for each frame. `keep` is as in `WriteFrame`. The files are staged in `work`, by default beside their
+    payload, and keep the permissions that they get there.
+
+    Returns each path and whether it was written, since an existing file may be skipped. A promised file never
+    raises FileInTheWay, because the user was already asked about it. Raises BadFiles, FileInTheWay, OSError.
     """
     files: list[Path] = []
     ready: dict[Path, Path] = {}
@@ -201,7 +208,7 @@ def unpack(
 
 
 def _check_place(target: Path, folder: Path) -> None:
-    """Raises BadFiles where no file can be: that is to hold up this frame alone."""
+    """Raise BadFiles if no file can be created at `target`. That error holds up only this frame."""
     name = target.relative_to(folder).as_posix()
     if any(len(os.fsencode(part)) > _FILE_NAME_MAX for part in name.split("/")):
         raise FileNameRefused(name=name[:200], folder=folder, reason="the name is too long")
@@ -220,8 +227,12 @@ def copy_bytes(source: BinaryIO, target: BinaryIO, size: int) -> None:
 
 
 def harmless_name(name: str, promised: Sequence[str]) -> str:
-    """Any member may have chosen the name. It does not run into the frame's number, where it would be another frame's; and what is
-    neither a picture, a note nor of a kind that the job promised gets an ending by which nothing runs it."""
+    """Return a safe form of a file name, which any member may have chosen.
+
+    Leading digits are separated from the frame number, so that the file cannot pass for another frame's. A
+    file that is not an image, a note or of a type that the job promised gets the extension `.data`, so that
+    nothing executes it.
+    """
     name = f"*{ending_of(name)}" if name.startswith("*") else name
     ending = PurePosixPath(name).suffix
     known = ending in _NOTES or any(PurePosixPath(one).suffix == ending for one in promised)
@@ -229,15 +240,19 @@ def harmless_name(name: str, promised: Sequence[str]) -> str:
 
 
 def place_of(name: str, frame: Path) -> Path:
-    """Where the file `name` belongs beside `frame`."""
+    """Return the output path of the file `name`. A leading `*` stands for the name of `frame`."""
     if name.startswith("*"):
         return frame.parent / (frame.name + name[1:])
     return frame.parent / PurePosixPath(name)
 
 
 def _check_name(name: str) -> None:
-    """Raises BadTree for a name that could leave its folder. What is not called after the frame is a picture or has a number, and
-    is nothing that a program of the user's would run or read because of where it lies."""
+    """Raise BadTree for a name that could escape its folder, or that a program might run or read because of
+    its location.
+
+    Hidden files and folders are refused. A file that is not named after the frame must be an image or have a
+    number in its name.
+    """
     check_path(_example(name))
     beside = not (name.startswith("*") or _NUMBERED.search(name))
     if any(part.startswith(".") for part in PurePosixPath(_example(name)).parts) or (

@@ -1,7 +1,8 @@
-"""The last step of a frame that was rendered in pieces, in the renderer process: the session gets all of its pixels.
+"""Post-processes a frame that was rendered in pieces. It runs in the renderer process, and gives the session
+all the frame's pixels.
 
-Pieces are what other nodes say that they rendered, and may overlap. Whatever of the frame they do not show is rendered
-here, so that no piece, however false, keeps a frame from being finished.
+The pieces come from other nodes, are untrusted, and may overlap. Any part of the frame that they do not cover
+is rendered here, so a bad piece cannot prevent the frame from being finished.
 """
 
 from __future__ import annotations
@@ -15,12 +16,13 @@ from mesh.engines.contract import Control, Files, Session
 from mesh.model.traits import Picture
 from mesh.model.units import Unit
 
-if TYPE_CHECKING:  # brings numpy
+if TYPE_CHECKING:  # imports numpy
     from mesh.render.pixels import Payload
 
 
 def finish(session: Session, picture: Picture, unit: Unit, files: Iterable[str], control: Control) -> Files:
-    """`unit` is the last step, `files` have the pieces' payloads in order. Raises what the session raises."""
+    """Run the post-processing `unit`. `files` hold the payloads of the pieces, in order. The session's
+    errors propagate."""
     pieces: list[Payload] = []
     covered = 0
     for file in files:
@@ -56,14 +58,14 @@ def _read(file: str, picture: Picture, frame: int, control: Control) -> Payload 
 
 
 def _from(piece: Payload, bucket: int) -> Payload:
-    """Without the buckets before this one."""
+    """Return the piece without the buckets before `bucket`."""
     start = max(bucket, piece.unit.start)
     unit = Unit(piece.unit.frame, start, piece.unit.stop)
     return replace(piece, unit=unit, buckets=piece.buckets[start - piece.unit.start :])
 
 
 def _rendered(session: Session, gap: Unit, control: Control) -> list[Payload]:
-    """What no piece shows."""
+    """Render the buckets of `gap`, which no piece covers."""
     pieces: list[Payload] = []
     while gap.size > 0:
         piece = session.render(gap, control)

@@ -22,8 +22,12 @@ def read_input(
     overrides: SourceOverrides | None,
     file: str = "",
 ) -> SourceImage:
-    """`look` is for pixels of the built-in renderer, and `view` for files. Without `overrides`, nodes of 0.2.0 share the
-    job, so pixels are rounded to 8 bits as they are there. `file` chooses another of the frame's files than its first."""
+    """Read one source frame.
+
+    `look` applies to pixels of the built-in renderer, and `view` to files. If `overrides` is None, nodes of
+    release 0.2.0 share the job, so pixels are rounded to 8 bits as those nodes do. `file` selects one of the
+    frame's files instead of the first.
+    """
     if overrides is not None and not frame.picture.files:
         light, exposure = frame.light(look)
         own = ViewTransform(look.view, exposure, ocio=look.ocio)

@@ -1,8 +1,8 @@
-"""An engine that is not exact to the bit: what audits within a tolerance are tested with.
+"""An engine that is not bit-exact, for testing audits with a tolerance.
 
-It renders noise, `samples` of it a pixel, and adds that up in single precision in an order that nobody decides, as
-renderers with many threads do. So two renderings of a unit differ in the last bits of most values, and by much in the few
-pixels where such a bit decides what is seen.
+It renders `samples` noise values per pixel, and sums them in single precision in random order, as
+multi-threaded renderers do. So two renders of a unit differ in the last bits of most values, and differ
+greatly in the few pixels whose brightness depends on those bits.
 """
 
 from __future__ import annotations

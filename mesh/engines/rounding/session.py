@@ -1,4 +1,5 @@
-"""Noise, added up in an order that nobody decides. Brings numpy."""
+"""Renders noise whose samples are summed in random order, so that rounding differs between runs. Imports
+numpy."""
 
 from __future__ import annotations
 
@@ -10,11 +11,12 @@ from mesh.model.units import Grid, Unit
 from mesh.render.pixels import Payload, Pixels
 
 _UNDECIDED = 1024
-"""In one of so many pixels the last bits decide."""
+"""In about one of this many pixels, the last bits of the sum cause a large change in brightness."""
 
 
 def picture(options: Options, grid: Grid, frame: int, bucket: int, order: np.random.Generator) -> Pixels:
-    """A bucket's pixels (height, width, planes); `order` is all that may differ between two of them."""
+    """Return a bucket's pixels (height, width, planes). Only `order` can make two renders of a bucket
+    differ."""
     rect = grid.rect(bucket)
     noise = np.random.default_rng((options.seed, frame, bucket))
     shape = (rect.height, rect.width, len(PLANES))

@@ -1,13 +1,14 @@
-"""An engine that sleeps and hashes: what the scheduler's tests and benchmarks render.
+"""An engine that only sleeps and hashes, for the scheduler's tests and benchmarks.
 
-A whole frame takes `milliseconds`, a bucket its share of that, times what the environment's MESH_TEST_SLOWNESS says: a machine
-can be made to seem slower. The result is a digest of what was asked for, so equal units have equal bytes wherever they are
-rendered.
+A whole frame takes `milliseconds`, and a bucket takes its share of that. The environment variable
+MESH_TEST_SLOWNESS multiplies the time, to simulate a slower machine. The result is a digest of the request,
+so equal units have equal bytes on every node.
 
-With a last step, pieces of a frame are pixels, and the finished frame is a digest of them all, the same however it was cut.
-Beside it stands which pieces it was made of.
+With post-processing, the pieces of a frame are pixels, and the finished frame is a digest of all of them,
+which does not depend on how the frame was split. A second file lists the pieces.
 
-In a progressive still or a live view, all samples together take `milliseconds` at the job's size. See `sampling.py`.
+In a progressive still or a live view, all samples together take `milliseconds` at the job's size. See
+`sampling.py`.
 """
 
 from __future__ import annotations
@@ -42,7 +43,7 @@ from mesh.model.samples import SampleNumber, SampleSet
 from mesh.model.traits import Picture, Traits
 from mesh.model.units import Unit
 
-if TYPE_CHECKING:  # brings numpy
+if TYPE_CHECKING:  # imports numpy
     from mesh.render.pixels import Payload
     from mesh.sums.sums import Sums
 
@@ -50,7 +51,8 @@ SLOWNESS = "MESH_TEST_SLOWNESS"
 PLANES = ("R", "G", "B")
 DEFAULT_SAMPLES = 64
 _NAP_SECONDS = 0.1
-"""How soon a unit that is given up is let go of, however long its buckets are."""
+"""The interval between checks for cancellation, so that a unit stops promptly however long its buckets
+take."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -147,11 +149,12 @@ class Sleeping(SummingSession, LiveSession):
         return Files(slept, (File(f"*.{unit.start}.txt", digest.digest()),))
 
     def _sleep(self, unit: Unit, stop: int, control: Control) -> Unit:
-        """Over a unit's buckets before `stop`; those that are still wanted."""
+        """Sleep for each of the unit's buckets before `stop` that is still wanted, and return the range
+        that was covered. Raises GivenUp."""
         began = time.monotonic()
         bucket = unit.start
         while bucket < min(stop, control.limit()):
-            # Sleeping to a deadline, not for a duration: the nap's overshoot must not add up.
+            # Sleep until a deadline rather than for a duration, so that the overshoots do not accumulate.
             _sleep_until(began + (bucket + 1 - unit.start) * self._bucket_seconds, unit, control)
             bucket += 1
             control.progress((bucket - unit.start) / unit.size)
@@ -161,7 +164,7 @@ class Sleeping(SummingSession, LiveSession):
 
 
 class Finishing(Sleeping):
-    """Its frames have a last step."""
+    """A session whose frames have a post-processing step."""
 
     def render(self, unit: Unit, control: Control) -> Payload | Files:
         buckets = self._picture.grid.count
@@ -184,7 +187,7 @@ class Finishing(Sleeping):
         return Files(Unit(frame, 0, self._picture.positions), files)
 
     def _pixels(self, unit: Unit) -> Payload:
-        import numpy as np  # only where there are pixels
+        import numpy as np  # only sessions that produce pixels need it
 
         from mesh.render.pixels import Payload
 
@@ -197,7 +200,7 @@ class Finishing(Sleeping):
 
 
 def _sleep_until(due: float, unit: Unit, control: Control) -> None:
-    while (pause := due - time.monotonic()) > 0:  # even a sleep of 0 gives the processor away
+    while (pause := due - time.monotonic()) > 0:  # even sleep(0) would yield the processor
         if control.limit() <= unit.start:
             raise GivenUp
         time.sleep(min(pause, _NAP_SECONDS))

@@ -18,19 +18,19 @@ class SceneTooLarge(MeshError):
 
     @classmethod
     def found(cls, entry: str) -> SceneTooLarge:
-        """It turned out so, whatever its need."""
+        """Return the error for a scene that ran out of memory, so that its real need is unknown."""
         had = resources.machine_memory()
         return cls(entry=entry, need=f"more than {had / 1e9:.1f} GB", total=had / 1e9, least=had + 1)
 
     @classmethod
     def foreseen(cls, entry: str, need: int) -> SceneTooLarge:
-        """It needs so many bytes at least."""
+        """Return the error for a scene that is known in advance to need at least `need` bytes."""
         total = resources.machine_memory() / 1e9
         return cls(entry=entry, need=f"at least {need / 1e9:.1f} GB", total=total, least=need)
 
     @property
     def least(self) -> int:
-        """Bytes that it takes at least."""
+        """A lower bound on the bytes that the scene needs."""
         least = self.details["least"]
         assert isinstance(least, int)
         return least
@@ -43,6 +43,7 @@ class FrameTooLarge(MeshError):
 
 
 def check_memory(entry: str, need: int) -> None:
-    """Raises SceneTooLarge where `entry` needs more bytes than there are, before a minute is spent on finding out."""
+    """Raise SceneTooLarge if `entry` needs more memory than the machine has, before a minute is spent on
+    loading it."""
     if need > resources.machine_memory():
         raise SceneTooLarge.foreseen(entry, need)

@@ -1,7 +1,7 @@
-"""Runs a program for a unit: what an engine does whose renderer is not ours.
+"""Runs an external program for a unit, for engines that wrap a third-party renderer.
 
-The program is never given to a shell. It ends when its unit is given up, and at the latest with this process, whose group
-it stays in.
+The command is never passed to a shell. The program ends when its unit is cancelled. It stays in this
+process's group, so it ends with this process at the latest.
 """
 
 from __future__ import annotations
@@ -25,12 +25,13 @@ if TYPE_CHECKING:
     from mesh.system.interface import FileWatch, RunningProgram
 
 _LOOK_SECONDS = 0.1
-"""Between two looks whether the unit is still wanted."""
+"""The interval between checks of whether the unit is still wanted."""
 _LAST_WORDS_SECONDS = 5.0
-"""After its end: something that it left running, such as a licence daemon, may hold its output open for good."""
+"""How long to wait for the remaining output after the program exits. A process that it left running, such
+as a licence daemon, may keep the pipe open forever."""
 _LINE_ENDS = re.compile(rb"[\r\n]+")
 _LONGEST = 4096
-"""Bytes of a line; what is longer is cut into several."""
+"""The maximum length of a line in bytes. Longer lines are split."""
 
 
 class ProgramMissing(FailedHere):
@@ -56,11 +57,13 @@ def run(
     watch: FileWatch | None = None,
     is_over: Callable[[], bool] = lambda: False,
 ) -> None:
-    """Run `command` in `folder` until it ends. `heard` gets each line that it writes, which go to the log as well.
-    `variables` are added to its environment, and `watch` follows its file access. Once `is_over` returns True, the program is ended, but
-    never this process with it.
+    """Run `command` in `folder` until it ends. `heard` receives each line of its output, which also goes to
+    the log.
 
-    Raises GivenUp, ProgramMissing, and ProgramFailed where it says that it failed.
+    `variables` are added to its environment, and `watch` follows its file access. Once `is_over` returns
+    True, the program is ended, but never this process with it.
+
+    Raises GivenUp, ProgramMissing, and ProgramFailed if its exit status is not 0.
     """
     name = Path(command[0]).name
     try:
@@ -101,8 +104,11 @@ def run(
 
 
 def _end(process: RunningProgram, *, may_end_all: bool) -> None:
-    """It and all that it started: many a renderer is a script that starts another. A confined process is not told whom that
-    started; then all of them end with it, and the next unit gets a new one."""
+    """Kill the program and its descendants, because many renderers are scripts that start another program.
+
+    A sandboxed process may be unable to list the descendants. If `may_end_all` is set, it then kills its
+    whole process group, including itself, and the next unit gets a new process.
+    """
     if process.poll() is None:
         import psutil  # most programs end by themselves
 
@@ -124,7 +130,8 @@ def _end(process: RunningProgram, *, may_end_all: bool) -> None:
 
 
 def _read(process: RunningProgram, heard: Callable[[str], None]) -> None:
-    """Lines end with a carriage return too: so programs tell how far they are."""
+    """Pass the output to the log, and line by line to `heard`. A carriage return also ends a line, because
+    programs use it for progress reports."""
     assert process.stdout is not None
     rest = b""
     with process.stdout:

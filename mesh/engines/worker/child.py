@@ -162,7 +162,7 @@ class RendererChild:
             self.say(Active(is_progress))
 
     def flush(self) -> None:
-        """Write what was said."""
+        """Write the queued messages."""
         with self._writing:
             data = b"".join(self._to_say.popleft() for _ in range(len(self._to_say)))
             self._answers.write(data)
@@ -317,7 +317,7 @@ class RendererChild:
         try:
             made, payload = _packed(unit, result, request)
         except (MeshError, MemoryError) as error:
-            with suppress(OSError):  # no later unit removes what was set aside
+            with suppress(OSError):  # no later unit would remove these temporary files
                 for aside in Path().glob(f"{request.target}.*"):
                     files.remove(aside)
             self.say(self._failure(request, error))
@@ -392,8 +392,8 @@ def _packed(unit: Unit, result: bytes | Payload | Files, request: RenderUnit) ->
 
 
 def end_all() -> None:
-    """The node is gone: nobody wants the pixels, and a kernel in flight cannot be interrupted, nor does a program that an
-    engine started know of it. This process leads a group of them."""
+    """Kill this process and its group, once the node is gone. The pixels are no longer needed, a running
+    kernel cannot be interrupted, and programs that an engine started would not notice."""
     processes.kill_own_group()
 
 
@@ -416,7 +416,7 @@ def _kept(payload: Iterable[bytes], request: RenderUnit) -> bytes | None:
 
 
 def render() -> NoReturn:
-    """What this process does from its beginning to its end."""
+    """Run the renderer process from start to exit."""
     resources.die_first()
     answers = answers_out()
     job = read_message(sys.stdin.buffer)

@@ -1,6 +1,7 @@
-"""The replayer process: `python -m mesh.engines.worker.replay`. Answers one request for a sample's path, and ends.
+"""The replay process, `python -m mesh.engines.worker.replay`. It answers one request for a sample's path, and
+exits.
 
-A child of whoever asks, so that the compiled renderer stays out of the command and of the node.
+It is a child of the caller, so that neither the command nor the node loads the compiled renderer.
 """
 
 from __future__ import annotations

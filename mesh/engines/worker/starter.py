@@ -53,8 +53,9 @@ def _run_directly(run: Callable[[], None]) -> NoReturn:
 
 
 def _load(name: str) -> str:
-    """What is wrong with it. An engine that is not there is told of when there is a scene."""
-    os.environ[_THREADS_OF_NUMPY] = "1"  # else it has some from the moment that it is loaded
+    """Load the engine. Returns a description of the failure, or an empty string. A MeshError, such as that
+    for a missing engine, is ignored here and reported when a scene is opened."""
+    os.environ[_THREADS_OF_NUMPY] = "1"  # otherwise numpy starts threads when it is imported
     try:
         engine(name).load(Path(os.environ[CACHE]))
     except MeshError:

@@ -1,4 +1,6 @@
-"""What runs inside a Blender: the standard library and `bpy` of Blender 3.4 to 5.3, and nothing else of ours.
+"""The code that runs inside Blender 3.4 to 5.3. It may import the standard library and `bpy`, but no other
+part of `mesh`.
 
-`start.py` is given to Blender; it answers requests with the functions of one module here (see `rpc.py`).
+Blender runs `start.py`, which answers requests with the functions of one module of this package (see
+`rpc.py`).
 """

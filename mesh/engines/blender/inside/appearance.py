@@ -1,4 +1,4 @@
-"""Passes and colour management that somebody asked for, by names that are easy to type."""
+"""Applies the passes and colour management that the user requested, using names that are easy to type."""
 
 from __future__ import annotations
 
@@ -22,11 +22,12 @@ _OF_CYCLES = (
 )
 _SHORT = {"z": "depth", "ao": "ambient-occlusion"}
 _SWITCHES = {"depth": "use_pass_z", "emission": "use_pass_emit", "denoising-data": "denoising_store_passes"}
-"""Those that are not called after their pass."""
+"""The view layer properties whose names do not follow from the name of their pass."""
 
 
 def add_passes(scene: Any, names: Sequence[str]) -> None:
-    """To every view layer. Raises RuntimeError for one that its renderer has not."""
+    """Enable the passes in every view layer. Raises RuntimeError for a pass that the scene's renderer
+    lacks."""
     for said in names:
         name = _meant(
             _SHORT.get(said.lower(), said), _passes_of(scene.render.engine), "pass of this renderer"
@@ -37,7 +38,8 @@ def add_passes(scene: Any, names: Sequence[str]) -> None:
 
 
 def _passes_of(renderer: str) -> tuple[str, ...]:
-    """A view layer has switches for all, and a renderer says nothing of those that it leaves out."""
+    """Return the passes that a renderer supports. A view layer has switches for all passes, and a renderer
+    silently omits the unsupported ones."""
     if renderer == "CYCLES":
         return (*_OF_BOTH, *_OF_CYCLES)
     if "EEVEE" in renderer:
@@ -46,10 +48,11 @@ def _passes_of(renderer: str) -> tuple[str, ...]:
 
 
 def set_colors(scene: Any, view: str, look: str, exposure: float | None) -> None:
-    """Raises RuntimeError for a name that the OpenColorIO configuration has not."""
+    """Set the view transform, look and exposure. Raises RuntimeError for a name that the OpenColorIO
+    configuration lacks."""
     output = scene.render.image_settings
     settings = (output if getattr(output, "color_management", "") == "OVERRIDE" else scene).view_settings
-    if view:  # first, for each has looks of its own
+    if view:  # set it first, because each view has its own looks
         override(settings, "view_transform", _meant(view, _choices(settings, "view_transform"), "view"))
     if look:
         override(
@@ -60,7 +63,8 @@ def set_colors(scene: Any, view: str, look: str, exposure: float | None) -> None
 
 
 def _choices(settings: Any, field: str) -> list[str]:
-    """Blender lists those of a configuration nowhere but in its refusal of another."""
+    """Return the valid values of a colour setting. Blender lists them only in the error for an invalid
+    value."""
     try:
         setattr(settings, field, "?")
     except TypeError as error:
@@ -69,7 +73,8 @@ def _choices(settings: Any, field: str) -> list[str]:
 
 
 def _meant(said: str, names: Sequence[str], what: str) -> str:
-    """`high-contrast` means `AgX - High Contrast`. Raises RuntimeError."""
+    """Return the entry of `names` that the user's text refers to: `high-contrast` matches `AgX - High
+    Contrast`. Raises RuntimeError."""
     for name in names:
         if _plain(said) in (_plain(name), _plain(name.rpartition(" - ")[2])):
             return name

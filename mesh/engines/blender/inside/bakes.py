@@ -1,6 +1,7 @@
-"""Bake nodes and simulation zones of geometry nodes that have nothing baked.
+"""Finds Bake nodes and simulation zones in geometry nodes that have no baked data.
 
-A file does not say whether a bake on the disk was lost or deleted on purpose, so neither is a reason to refuse it.
+A file does not record whether a bake on disk was lost or deleted on purpose, so neither is a reason to refuse
+the file.
 """
 
 from __future__ import annotations
@@ -16,14 +17,15 @@ from .litter import is_litter
 from .names import Name
 
 _PACKED_AT = 48
-"""Where a `NodesModifierBake` points to what is packed into the file, of which Python is told nothing."""
+"""The byte offset of the pointer to the packed data in a `NodesModifierBake`. The Python API does not
+expose it."""
 _KNOWN = (4, 3), (5, 4)
-"""The first version that packs bakes, and the first in which nobody has looked for that place. There a packed simulation is
-baked again."""
+"""The first version that packs bakes, and the first for which `_PACKED_AT` has not been verified. From
+that version on, a packed simulation is baked again."""
 
 
 def missing_bakes(objects: Iterable[Any]) -> Iterator[str]:
-    """Yield those of these objects that name a folder for a bake which is not there, each with that folder."""
+    """Yield the name of each object that has a bake folder without baked data, together with that folder."""
     for thing in objects:
         for modifier in (one for one in thing.modifiers if one.show_render):
             for bake in getattr(modifier, "bakes", ()):

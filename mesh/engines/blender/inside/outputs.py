@@ -119,7 +119,7 @@ def node_places(scene: Any) -> Iterator[tuple[Any, str, str]]:
     for node in file_outputs(scene):
         said = folder_of(node)
         place = below(said)
-        if taken.setdefault(place, said) != said:  # others, called alike
+        if taken.setdefault(place, said) != said:  # a different folder maps to the same place
             place = os.path.join(place, re.sub(r"[/\\:]", "_", node.name))
         check_names(node)
         _check_folder(node, place)
@@ -127,8 +127,12 @@ def node_places(scene: Any) -> Iterator[tuple[Any, str, str]]:
 
 
 def node_files(scene: Any, folder: str) -> list[str]:
-    """What the scene's own nodes write of every frame once it is redirected to `folder`, by the names below the user's and with
-    hashes for the frame's number. Those that cannot be foreseen are left out."""
+    """Return the files that the scene's own File Output nodes write for every frame, once they are redirected
+    to `folder`.
+
+    The names are relative to the user's output folder, with `#` for the frame number. Files whose names
+    cannot be predicted are omitted.
+    """
     found, doubtful = [], _fed_by_empty_layers(scene)
     for node in () if scene.render.use_multiview else compositing_nodes(scene):
         for path, form in files_of(node, doubtful) if node.type == "OUTPUT_FILE" else ():
@@ -176,8 +180,10 @@ def files_of(node: Any, left_out: Container[Any] = ()) -> Iterator[tuple[str, An
 
 
 def written(folder: str) -> list[tuple[str, str]]:
-    """What is there below `folder`: the name of each file below the user's folder, and its path. The picture comes first:
-    that is what somebody gets who asks for the frame and names no file."""
+    """Return each file below `folder` as its name relative to the user's output folder, and its path.
+
+    The main image comes first, because a request for the frame that names no file gets the first one.
+    """
     found = []
     for place, _, names in os.walk(folder):
         for name in sorted(names):
@@ -188,7 +194,7 @@ def written(folder: str) -> list[tuple[str, str]]:
 
 
 def shown_in(scene: Any) -> list[Any]:
-    """The scene, those that its strips show, and theirs: each once."""
+    """Return the scene and, recursively, the scenes that its strips show, each once."""
     scenes = [scene]
     for each in scenes:
         for strip in strips(each):
@@ -239,7 +245,8 @@ def _nodes_in(tree: Any, seen: set[str]) -> Iterator[Any]:
 
 
 def below(said: str) -> str:
-    """The folder, below the user's, for what is to be written to `said`."""
+    """Return the subfolder of the user's output folder for files that the scene would write to the path
+    `said`."""
     parts = [part for part in said.replace("\\", "/").split("/") if part and part != "."]
     if _is_beside(said):
         return "/".join(parts)

@@ -1,7 +1,8 @@
-"""Renders pieces of a frame by Cycles, so that they can be put together to the very bits of the whole.
+"""Renders pieces of a frame with Cycles, so that they can be assembled into a bit-identical copy of a
+whole-frame render.
 
-Blender brings a scene to its frame, and Cycles builds what rays meet, once for each `render()`. So the frame stays open: all
-pieces are rendered within one call, which lasts until something else is asked for.
+Blender evaluates the scene, and Cycles builds its acceleration structures, once for each `render()`. So the
+frame is kept open: all pieces are rendered within one call, which lasts until a different request arrives.
 """
 
 from __future__ import annotations
@@ -26,7 +27,8 @@ from .settle import render_scene, size_of
 PIXEL = (0, 0, 1, 1)
 """The smallest area: left, bottom, right and top, in pixels from the lower left corner."""
 _TILE_STEP, _LARGEST_TILE = 128, 8192
-"""Cycles renders frames that are larger than one of its tiles in several, whose sides are multiples of this."""
+"""Cycles splits a frame that is larger than one tile into tiles whose side is a multiple of `_TILE_STEP`,
+up to `_LARGEST_TILE`."""
 _SAMPLING = (
     "use_adaptive_sampling",
     "use_guiding",
@@ -39,7 +41,8 @@ _SAMPLING = (
 
 
 def kept_whole_by(scene: Any) -> list[str]:
-    """What keeps pieces of its frames from adding up to exactly what Blender makes of them alone, in words for people."""
+    """Return the reasons, worded for users, why the scene's frames cannot be split: the pieces would not
+    add up to exactly Blender's whole-frame render."""
     return [what for what, is_so in against_sequence(scene).items() if is_so] or _against_shot(shot_of(scene))
 
 
@@ -91,7 +94,7 @@ def _animated(holder: Any, names: Iterable[str]) -> list[str]:
 
 
 def scenes_of(scene: Any) -> list[Any]:
-    """The scene, and those whose pictures go into its own."""
+    """Return the scene, and the scenes whose images it uses through strips or the compositor."""
     shown = shown_in(scene)
     read = (node.scene for other in shown for node in compositing_nodes(other) if reads_render(node))
     return list(dict.fromkeys([*shown, *filter(None, read)]))
@@ -105,8 +108,12 @@ def denoises(scene: Any) -> bool:
 
 
 def _against_denoising(scene: Any, layer: Any) -> dict[str, bool]:
-    """What may keep the denoiser from being given to the bit what it gets within a render. Where Cycles counts the samples of each pixel,
-    these are means; else sums, which only a power of two gives back."""
+    """Return the possible reasons why the denoiser's input cannot be reproduced exactly from pieces, and
+    whether each applies.
+
+    If Cycles counts each pixel's samples, the denoiser receives means. Otherwise it receives sums, which can
+    be recovered exactly only if the sample count is a power of two.
+    """
     cycles, samples = scene.cycles, layer.samples or scene.cycles.samples
     varies = is_animated(cycles, "samples") or is_animated(layer, "samples")
     exact = (
@@ -123,7 +130,7 @@ def _against_denoising(scene: Any, layer: Any) -> dict[str, bool]:
 
 
 def about(scene: Any) -> dict[str, object]:
-    """What has to be known to cut its frames and put them together."""
+    """Return the information that is needed to split the scene's frames and to reassemble them."""
     finished = passes_of(scene)
     with _for_pieces(scene, 1):
         passes = passes_of(scene)
@@ -143,7 +150,8 @@ def about(scene: Any) -> dict[str, object]:
 
 
 def tile_of(scene: Any) -> int:
-    """The side of the tiles that Cycles would render a whole frame in; 0 where it is one."""
+    """Return the side of the tiles in which Cycles would render a whole frame, or 0 if it uses a single
+    tile."""
     cycles, (width, height) = scene.cycles, size_of(scene)
     side = cycles.tile_size
     if side > _TILE_STEP:
@@ -155,8 +163,12 @@ def tile_of(scene: Any) -> int:
 def render_pieces(
     scene: Any, render: Callable[[], None], frame: int, area: list[int], rows: int, file: str
 ) -> None:
-    """Renders an area of a frame, and those that are asked for next; each is answered by itself. `rows` is as high as the
-    highest of them, `render` renders the frame, and all passes of an area are written to `file`."""
+    """Render an area of a frame and the areas that are requested after it, and answer each request
+    separately.
+
+    `rows` is the height of the tallest area. `render` renders the frame. All passes of an area are written to
+    `file`.
+    """
     opened = _Frame(scene, frame, area, file)
     with _for_pieces(scene, rows):
         # If no strip shows the scene in this frame, post-processing will not use its pieces.
@@ -167,11 +179,11 @@ def render_pieces(
 
 
 class _Frame:
-    """Takes the place of Cycles while a frame is open.
+    """Replaces the Cycles render callbacks while a frame is open.
 
-    Cycles looks at the border as it begins to render, and renders what it saw there the last time. So before each area it
-    renders a pixel, which takes some milliseconds. It also forgets how the camera moves, unless it looks at the whole scene
-    again.
+    Cycles reads the border when it starts a render, but renders the border that it read the previous time. So
+    one pixel is rendered before each area, which takes a few milliseconds. Cycles also forgets the camera's
+    motion, unless it synchronises the whole scene again.
     """
 
     def __init__(self, scene: Any, frame: int, area: list[int], file: str) -> None:
@@ -201,18 +213,18 @@ class _Frame:
 
 
 def aim(engine: Any, scene: Any, area: Any) -> None:
-    """Have Cycles render this part of the frame, once it looks."""
+    """Set the area of the frame that Cycles renders when it next reads the render settings."""
     left, bottom, right, top = area
     width, height = size_of(scene)
-    render = engine.path_resolve("render")  # what `engine.render` would be, were it no method
+    render = engine.path_resolve("render")  # `engine.render` is a method, which hides the property
     render.use_border = True
-    # Half a pixel more, for Cycles cuts off what is behind the point.
+    # Add half a pixel, because Cycles truncates the coordinates to integers.
     render.border_min_x, render.border_max_x = (left + 0.5) / width, (right + 0.5) / width
     render.border_min_y, render.border_max_y = (bottom + 0.5) / height, (top + 0.5) / height
 
 
 def camera_moves(scene: Any) -> bool:
-    """Whether the camera may do so while the shutter is open, or for the pass of motion vectors."""
+    """Return whether the camera may move in a way that affects motion blur or the motion vector pass."""
     seen = scene.render.use_motion_blur or any(layer.use_pass_vector for layer in scene.view_layers)
     return seen and any(
         camera.animation_data or camera.data.animation_data or camera.parent or camera.constraints

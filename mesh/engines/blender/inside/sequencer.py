@@ -1,7 +1,8 @@
-"""Frames that the sequencer makes of one shot, with titles, pictures and effects over it.
+"""Supports splitting frames that the sequencer builds from one shot, with titles, images and effects on top.
 
-Their pieces are those of the shot, rendered where the sequencer asks Cycles for it: so Blender itself says which of its frames
-that is. In the last step the sequencer gets what they add up to, whenever it asks. So it must ask for no second picture.
+The pieces are those of the shot. They are rendered when the sequencer calls Cycles, so Blender itself decides
+which frame of the shot is needed. In post-processing, the sequencer receives the assembled pieces every time
+that it calls Cycles. So it must not need a second image.
 """
 
 from __future__ import annotations
@@ -13,12 +14,13 @@ from .settle import percent_for, size_at, size_of
 
 
 def is_sequence(scene: Any) -> bool:
-    """Whether strips make its picture."""
+    """Return whether sequencer strips produce the scene's image."""
     return any(strip.type != "SOUND" for strip in strips(scene))
 
 
 def shot_of(scene: Any) -> Any:
-    """The scene that Cycles renders pieces of: that of its only strip of a scene, else itself. Keys may wake a muted strip."""
+    """Return the scene whose pieces Cycles renders: that of the only scene strip, or else `scene` itself.
+    Muted strips are counted too, because keyframes may unmute them."""
     shown = [strip for strip in all_strips(scene) if strip.type == "SCENE"]
     if len(shown) == 1 and not shown[0].mute and shown[0].scene_input == "CAMERA":
         return shown[0].scene or scene
@@ -26,9 +28,10 @@ def shot_of(scene: Any) -> Any:
 
 
 def against_sequence(scene: Any) -> dict[str, bool]:
-    """What may keep its frames whole beside what is in the shot, in words for people, and whether it does."""
+    """Return the sequencer's possible reasons not to split the scene's frames, worded for users, and
+    whether each applies. Reasons within the shot itself are not included."""
     shot = shot_of(scene)
-    if shot == scene:  # Blender renders no strip of the scene that it is in
+    if shot == scene:  # Blender does not render a strip of the scene that contains it
         return {"strips that do not show exactly one other scene": is_sequence(scene)}
     return {
         "a speed strip": any(strip.type == "SPEED" for strip in all_strips(scene)),  # it blends two frames

@@ -1,4 +1,4 @@
-"""Settles what the open file is rendered as: what it says itself, but for what somebody asked for."""
+"""Applies the user's overrides to the open file. All other render settings stay as the file has them."""
 
 from __future__ import annotations
 
@@ -69,10 +69,10 @@ def settle(
         _resize(chosen, size)
     add_passes(chosen, passes)
     if passes and not writes_layers(chosen):
-        file_format = "exr-layers"  # no other holds them
+        file_format = "exr-layers"  # no other format can hold passes
     if file_format:
         _write_as(chosen, _FORMATS[file_format])
-    if file_format == "exr-layers":  # for whoever goes on with them: nothing of the passes may be lost
+    if file_format == "exr-layers":  # lossless, so that later compositing gets the exact passes
         chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
     set_colors(chosen, view, look, exposure)
     if composite_layer and len(view_layers) == 1:
@@ -89,7 +89,7 @@ def set_samples(scene: Any, samples: int) -> None:
 
 
 def scene_called(name: str) -> Any:
-    """Without a name, the one that was open. Raises RuntimeError."""
+    """Return the scene with this name, or the active scene if `name` is empty. Raises RuntimeError."""
     return find(name, bpy.data.scenes, "scene") if name else bpy.context.scene
 
 
@@ -157,7 +157,7 @@ def knows_format(scene: Any) -> bool:
 
 
 def size_of(scene: Any) -> tuple[int, int]:
-    """Of the whole picture, as Blender rounds it."""
+    """Return the size of the whole image in pixels, rounded as Blender rounds it."""
     return size_at(scene, scene.render.resolution_percentage)
 
 
@@ -182,7 +182,7 @@ def _resize(scene: Any, size: tuple[int, int]) -> None:
 
 def _write_as(scene: Any, name: str) -> None:
     form = scene.render.image_settings
-    if hasattr(form, "media_type"):  # since 5.0 it says which formats there are
+    if hasattr(form, "media_type"):  # since 5.0, it determines the available formats
         form.media_type = "MULTI_LAYER_IMAGE" if name == "OPEN_EXR_MULTILAYER" else "IMAGE"
     form.file_format = name
 

@@ -1,4 +1,5 @@
-"""Style modules of Freestyle. They are Python, and some Blenders run them even where scripts are off."""
+"""Finds and removes Freestyle style modules. They are Python scripts, which some Blender versions run even
+when scripts are disabled."""
 
 from __future__ import annotations
 
@@ -9,7 +10,7 @@ import bpy
 
 
 def style_modules(scene: Any) -> Iterator[str]:
-    """The names of those that draw its lines."""
+    """Yield the names of the style modules that draw the scene's lines."""
     for layer in scene.view_layers if scene.render.use_freestyle else ():
         settings = layer.freestyle_settings
         if layer.use and layer.use_freestyle and settings.mode == "SCRIPT":
@@ -17,7 +18,8 @@ def style_modules(scene: Any) -> Iterator[str]:
 
 
 def remove_style_modules() -> None:
-    """Of every scene, in use or not: keys and drivers could switch on what is only switched off."""
+    """Remove the Freestyle style modules of every scene, used or not. Disabling them is not enough,
+    because keyframes and drivers could enable them again."""
     for scene in bpy.data.scenes:
         for layer in scene.view_layers:
             modules = layer.freestyle_settings.modules

@@ -1,7 +1,8 @@
-"""The files that a USD file is put together from: its layers, references and clips, and theirs. `bpy` has no module for that.
+"""Finds the files that a USD file is composed of: its layers, references and clips, recursively. `bpy` has no
+module for this.
 
-A text file writes them between at signs. A binary one ("crate") has all its texts in one section, compressed by LZ4:
-https://github.com/PixarAnimationStudios/OpenUSD/blob/release/pxr/usd/usd/crateFile.h
+A text file encloses their paths in `@` signs. A binary ("crate") file keeps all its strings in one
+LZ4-compressed section: https://github.com/PixarAnimationStudios/OpenUSD/blob/release/pxr/usd/usd/crateFile.h
 """
 
 from __future__ import annotations
@@ -12,11 +13,11 @@ import struct
 from collections.abc import Callable, Iterable
 
 ENDINGS = (".usd", ".usda", ".usdc")
-"""A .usdz has everything in it."""
+"""A .usdz is self-contained, so it is not listed."""
 _PATHS = re.compile(rb"@@@(.+?)@@@|@([^@\n]+)@")
 _CRATE = b"PXR-USDC"
 _LARGEST = 256 << 20
-"""Bytes of texts that are looked through: files that have more hold geometry in them."""
+"""The maximum number of bytes of text to scan. Larger files hold geometry."""
 
 
 def with_parts(path: str, resolve: Callable[[str], str]) -> list[str]:
@@ -40,14 +41,14 @@ def _named_in(path: str) -> list[str]:
             file.seek(0)
             texts = _texts(file) if is_crate else [a or b for a, b in _PATHS.findall(file.read(_LARGEST))]
         names = [text.decode("utf-8", "replace") for text in texts if text.lower().endswith(_bytes(ENDINGS))]
-        # Any text of a binary file may look like a path.
+        # Any string in a binary file may look like a path, so keep only those that exist.
         return [
             name
             for name in names
             if not is_crate or os.path.exists(os.path.join(os.path.dirname(path), name))
         ]
     except (OSError, ValueError, IndexError, struct.error):
-        return []  # missing, or no USD at all: who renders says so
+        return []  # missing or not USD, which the renderer will report
 
 
 def _bytes(texts: Iterable[str]) -> tuple[bytes, ...]:
@@ -55,7 +56,7 @@ def _bytes(texts: Iterable[str]) -> tuple[bytes, ...]:
 
 
 def _texts(file: object) -> list[bytes]:
-    """All names, texts and paths of a binary file."""
+    """Return all tokens of a binary file, which include its names, strings and paths."""
     read, seek = file.read, file.seek  # type: ignore[attr-defined]
     seek(16)
     seek(*struct.unpack("<q", read(8)))
@@ -71,7 +72,7 @@ def _texts(file: object) -> list[bytes]:
 
 
 def _unpacked(data: bytes) -> bytes:
-    """One block, or several, each after its length."""
+    """Decompress a single LZ4 block, or several that are each preceded by their length."""
     if data[0] == 0:
         return _lz4(data[1:])
     out, at = b"", 1
@@ -87,7 +88,8 @@ def _lz4(data: bytes) -> bytes:
     out, at = bytearray(), 0
 
     def length(short: int) -> int:
-        """15 goes on in bytes, the last of which is below 255."""
+        """Decode a length. The value 15 is continued by further bytes, up to and including the first below
+        255."""
         nonlocal at
         total = short
         more = 255 if short == 15 else 0
@@ -104,7 +106,7 @@ def _lz4(data: bytes) -> bytes:
         out += data[at : at + literals]
         at += literals
         if at >= len(data):
-            break  # the last piece has nothing to repeat
+            break  # the last sequence has only literals
         back = data[at] | data[at + 1] << 8
         at += 2
         size = length(token & 15) + 4
