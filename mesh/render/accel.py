@@ -112,7 +112,8 @@ def move(accel: Accel, trees: Sequence[MeshTree], instance_tree: I32, object_to_
 def _instances(
     trees: Sequence[MeshTree], instance_tree: I32, object_to_world: F64
 ) -> tuple[int, F32, I64, F32]:
-    """Where to start, the top tree, the roots of the instances, and the rows of their world to object matrices."""
+    """Return the start reference, the top-level tree, each instance's root, and the rows of the instances'
+    world-to-object matrices."""
     sizes = np.array([tree.nodes.size // NODE_FLOATS for tree in trees], np.int64)
     starts = np.concatenate([np.zeros(1, np.int64), np.cumsum(sizes)])
     which = np.asarray(instance_tree, np.int64).reshape(-1)

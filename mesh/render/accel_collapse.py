@@ -94,7 +94,8 @@ def _gather(source, first, count, cost, held, places):
     number, done = 1, 0
     while done < number:
         node = held[done]
-        # As a child of its own it costs cost[node, 0]: so does any greater number of places if none pays.
+        # Keeping the node as one child costs cost[node, 0]. More slots cost the same if splitting it gains
+        # nothing.
         whole = node != source and cost[node, 0] <= cost[node, places[done] - 1]
         if count[node] > 0 or whole:
             done += 1

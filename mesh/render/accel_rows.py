@@ -45,7 +45,7 @@ ROW = _RowType()
 
 
 def _place(builder, base, index):
-    """Where row `index` after an address is."""
+    """Return a pointer to row `index`, counted from the address `base`."""
     rows = builder.bitcast(base, FLOATS.as_pointer())
     return builder.gep(rows, [index])
 

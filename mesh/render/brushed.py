@@ -1,11 +1,13 @@
-"""The directional albedo of metal whose roughness differs along the tangent and across it.
+"""The directional albedo of anisotropic metal, whose roughness differs along and across the tangent.
 
-It depends on four numbers: the cosine of the view, where it stands between tangent and bitangent, and both
-roughnesses. Tables over them are filled only for scenes that have such materials. The view's turn is told by the
-root of the roughness along it (Heitz, "Understanding the Masking-Shadowing Function", JCGT 2014, section 5.3), which
-changes evenly where the angle would not: strongly brushed metal is smooth to a few degrees about the bitangent only.
-Beside what tabling.py says of cosines and roughnesses, entries stand closer at little anisotropy and next to the
-bitangent. How grazing a view is, is measured by the roughness along it.
+It depends on four parameters: the cosine of the view, its azimuth between tangent and bitangent, and both
+roughnesses. The tables are filled only for scenes that have such materials. The azimuth ("turn") is
+parametrised by the square root of the roughness in that direction (Heitz, "Understanding the
+Masking-Shadowing Function", JCGT 2014, section 5.3). That varies evenly where the angle would not: strongly
+brushed metal is smooth only within a few degrees of the bitangent.
+
+Cosines and roughnesses are spaced as tabling.py describes. In addition, entries are denser at low anisotropy
+and near the bitangent. How grazing a view is depends on the roughness in its direction.
 """
 
 from __future__ import annotations
@@ -33,23 +35,26 @@ i32 = np.int32
 F32 = NDArray[np.float32]
 
 _SHAPE = 20, 22, 44, 16
-"""How many entries: across the tangent, along it, cosines, turns."""
+"""The table's size: roughness across the tangent, roughness along it, cosine, azimuth."""
 LEAST_ROOT = f32(0.1778)
-"""The root of the least perceptual roughness there is."""
+"""The square root of the smallest perceptual roughness."""
 _NOBODYS = np.zeros((1, 1, 1, 1, 2), np.float32)
 _SAME = f32(1e-4)
-"""Where roughnesses are nearer than this, it makes no difference where between them one stands."""
+"""A lower bound on differences of roughness that are used as divisors. Between two such close roughnesses,
+the interpolation weight does not matter."""
 
 
 @step
 def along_tangent(alpha, anisotropy):
-    """KHR_materials_anisotropy's roughness along the tangent, of that across it."""
+    """Return the roughness along the tangent from the roughness across it, as KHR_materials_anisotropy
+    defines it."""
     return alpha + (ONE - alpha) * anisotropy * anisotropy
 
 
 @step
 def _view(table, row, j, k, m):
-    """Whom an entry is for: the view's cosine, its azimuth's cosine and sine, and the roughnesses."""
+    """Return the parameters of a table entry: the view's cosine, the cosine and sine of its azimuth, and
+    the roughnesses."""
     least = roughness_of(f32(row) / f32(table.shape[0] - 1), LEAST_ROOT)
     ay = max(least * least, SMALLEST_ALPHA)
     least = sqrt(ay)
@@ -77,8 +82,8 @@ def _fill(table, row):
 
 @step
 def brushed_albedo(table, o, roughness, anisotropy):
-    """(whole, slope) as in albedo.py, seen from the unit direction o, whose x is along the tangent. Linear in all four
-    ways."""
+    """Return (whole, slope) as in albedo.py for the unit view direction `o`, whose x is along the tangent.
+    The table is interpolated linearly in all four dimensions."""
     ay = roughness * roughness
     ax = along_tangent(ay, anisotropy)
     flat = max(o.x * o.x + o.y * o.y, f32(1e-12))
@@ -104,7 +109,8 @@ def brushed_albedo(table, o, roughness, anisotropy):
 
 @cache
 def brushed_metal(wanted: bool) -> F32:
-    """float32 (roughnesses, along, cosines, turns, 2); of one entry, which nobody reads, where not wanted."""
+    """Return the float32 table (roughnesses, along, cosines, turns, 2). If it is not `wanted`, return a
+    placeholder with one entry, which is never read."""
     if not wanted:
         return _NOBODYS.copy()
     table = np.zeros((*_SHAPE, 2), np.float32)

@@ -25,7 +25,7 @@ KERNEL_FOLDER = "NUMBA_CACHE_DIR"
 """The environment variable that names the folder of these kernels, for this processor and these libraries, to numba."""
 
 UNUSED_SECONDS = 30 * 86400.0
-"""After so long a folder that no process has used is removed."""
+"""A folder that no process has used for this long is removed."""
 
 
 def cache_folder(base: Path, environment: Mapping[str, str] | None = None) -> Path:
@@ -58,12 +58,13 @@ def kernel_environment(base: Path, environment: Mapping[str, str] | None = None)
 
 
 def prune(base: Path, used: Path, now: float) -> None:
-    """Mark the folder `used` below `base` as used now, and remove those that were not for UNUSED_SECONDS.
+    """Mark the folder `used` below `base` as used now, and remove the folders that have been unused for
+    UNUSED_SECONDS.
 
-    Only what `cache_folder` may have named is removed. A process that still runs on a folder that goes
-    compiles again. `now` is in seconds since the epoch.
+    Only folders with names like those from `cache_folder` are removed. A running process whose folder is
+    removed compiles again. `now` is in seconds since the epoch.
     """
-    # Where the disk refuses, or another process was faster, there is nothing to be done, and no need to.
+    # Pruning is optional, so ignore disk errors and races with other processes.
     with contextlib.suppress(OSError):
         used.mkdir(parents=True, exist_ok=True)
         # A sandboxed process cannot set the folder's time, but creating a file in it does.

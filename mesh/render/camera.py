@@ -71,7 +71,8 @@ def camera_record(pose: Pose, width: int, height: int) -> NDArray[np.float32]:
         width,
         height,
     ]
-    # A ray's cross section is a pixel's; half of it, since the samples of a pixel already filter.
+    # A ray's cone is half a pixel wide instead of a whole one, because a pixel's samples already filter the
+    # image.
     pixel = half / height
     record[19:21] = [pixel if parallel else 0.0, 0.0 if parallel else pixel]
     return record
@@ -79,7 +80,7 @@ def camera_record(pose: Pose, width: int, height: int) -> NDArray[np.float32]:
 
 @inlined
 def has_lens(camera):
-    """Whether rays start anywhere but in one point: else nobody need draw a point of the lens."""
+    """Return whether the camera has depth of field. If not, the lens need not be sampled."""
     return camera[_LENS] > ZERO and camera[_FOCUS] > ZERO
 
 

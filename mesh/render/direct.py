@@ -1,9 +1,9 @@
-"""Next-event estimation: at each vertex of a path one light is asked what it brings.
+"""Next-event estimation: one light is sampled at each vertex of a path.
 
-At the first vertex, where most of a picture's error comes from, two points of lights are drawn and the one that could
-bring more, unshadowed, is asked with the greater chance (resampled importance sampling: Talbot, Cline and Egbert,
-"Importance Resampling for Global Illumination", 2005). So of two points of the sky, one under the horizon of the
-surface, a shadow ray goes to the other.
+The first vertex causes most of an image's error, so two light samples are drawn there, and one is chosen in
+proportion to its unshadowed contribution (resampled importance sampling: Talbot, Cline and Egbert,
+"Importance Resampling for Global Illumination", 2005). For example, if one of two sky samples is below the
+surface's horizon, the shadow ray goes to the other.
 """
 
 from __future__ import annotations
@@ -26,13 +26,15 @@ i32 = np.int32
 
 @inlined
 def lights_drawn(bounce):
-    """How many points of lights are drawn at a vertex; two at most, since one random number tells between them."""
+    """Return the number of light samples at a vertex. It is at most two, because one random number selects
+    between them."""
     return i32(2) if bounce == 0 else i32(1)
 
 
 @inlined
 def _half_on(u):
-    """A random number in [0, 1) half the interval on: where the second point falls, far from the first."""
+    """Shift a random number in [0, 1) by half the interval, so that the second sample falls far from the
+    first."""
     return u + HALF if u < HALF else u - HALF
 
 
@@ -40,9 +42,9 @@ def _half_on(u):
 def light_asked(
     world, vertex, frame, lobes, receiver, throughput, sampler, bounce, which, scratch, record, log
 ):
-    """The light that one light sends by way of the vertex to the camera.
+    """Return the light that one sampled light sends to the camera through this vertex.
 
-    which: a random number, decides which of the points drawn is asked; record: see `light_passes`.
+    `which` is a random number that selects among the drawn samples. For `record`, see `light_passes`.
     """
     pair = FIRST_BOUNCE + PER_BOUNCE * bounce
     choice, among = draw(sampler, pair + LIGHT_CHOICE)
@@ -57,7 +59,7 @@ def light_asked(
             continue
         towards = to_local(frame, sample.direction)
         scattered, found = value_and_density(lobes, towards)
-        # The mean of what is drawn, each by the balance heuristic; a light without extent is found by no direction.
+        # Average the samples, each weighted by the balance heuristic. BSDF sampling cannot hit a delta light.
         share = ONE / (f32(drawn) * sample.density + (ZERO if sample.delta else found))
         brought = sample.radiance * scattered * share * throughput
         size = largest(brought)

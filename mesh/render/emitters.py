@@ -1,5 +1,5 @@
-"""Light that a path finds by chance: the environment and surfaces that shine, and what of it is not already counted
-where lights were asked (balance heuristic, Veach 1997)."""
+"""Light that a scattered ray hits: the environment and emissive surfaces. It is weighted against light
+sampling, so that it is not counted twice (balance heuristic, Veach 1997)."""
 
 from __future__ import annotations
 
@@ -18,7 +18,8 @@ f32 = np.float32
 
 @merged
 def environment_met(world, direction, density, bounce):
-    """The environment's radiance, and its weight; density: with which the last vertex drew this direction."""
+    """Return the environment's radiance and its MIS weight. `density` is the density with which the
+    previous vertex sampled this direction."""
     environment = world.environment
     u, v = map_position(environment, direction)
     radiance = radiance_at(environment, u, v)
@@ -32,10 +33,10 @@ def environment_met(world, direction, density, bounce):
 
 @merged
 def emitter_met(world, vertex, receiver, density, travelled, bounce):
-    """The radiance of a surface that shines, and its weight.
+    """Return the radiance of an emissive surface and its MIS weight.
 
-    receiver: the last vertex, as lights were chosen for it; density: with which it drew the direction to this one;
-    travelled: how far away it is.
+    `receiver` is the previous vertex, as it was used to choose lights. `density` is the density with which it
+    sampled the direction to this vertex, and `travelled` is the distance between the two.
     """
     lights = world.lights
     radiance = emission(world.materials, vertex.material, vertex.spot)
@@ -47,6 +48,6 @@ def emitter_met(world, vertex, receiver, density, travelled, bounce):
         lights.tree, lights.first_triangle + row, receiver
     )
     chosen = chosen * f32(lights_drawn(bounce - 1))
-    # The density over the light's area, as one over solid angle.
+    # Convert the density over the light's area to a density over solid angle.
     asked = chosen * travelled * travelled / (lights.triangles[row, 9] * vertex.cosine)
     return radiance, density / (density + asked)

@@ -89,7 +89,8 @@ def _blend(image, s, t):
 
 @kernel
 def _measure(radiance, grid, steps):
-    """The mean light of each cell of the grid, from steps * steps points of it; one is exact for a quarter texel."""
+    """Fill each grid cell with its mean luminance, from steps * steps points. One point is exact for a
+    cell of a quarter texel."""
     height, width, _ = radiance.shape
     gh, gw = grid.shape
     for i in range(gh):
@@ -182,7 +183,7 @@ def make_environment(pixels: F32, strength: float, rotation: float) -> Environme
 
 @step
 def map_position(environment, direction):
-    """Where on the map, (u, v) in the unit square, a unit direction leads."""
+    """Return the map coordinates (u, v), in the unit square, of a unit direction."""
     u = atan2(direction.z, direction.x) * INV_TWO_PI + HALF + environment.turns
     return u - floor(u), acos(direction.y) * INV_PI
 
@@ -205,7 +206,8 @@ def _density(environment, row, column, sine):
 
 @step
 def density_at(environment, u, v, y):
-    """The density per solid angle with which `sample_environment` finds position (u, v), whose direction rises by y."""
+    """Return the density per solid angle with which `sample_environment` picks (u, v). `y` is the
+    direction's vertical component."""
     gh, gw = environment.column_guide.shape
     row, column = min(i32(v * f32(gh)), i32(gh - 1)), min(i32(u * f32(gw)), i32(gw - 1))
     return _density(environment, row, column, sqrt(max(ONE - y * y, f32(1e-12))))

@@ -1,10 +1,11 @@
-"""From samples to pixels, so that no order of work can change a bit.
+"""Accumulates samples into pixels, so that the order of work cannot change a single bit.
 
-Samples are added in blocks of 16, in order; each block's sum becomes a 64-bit integer, and integers are
-added. So the sum of a pixel is the same however its blocks are gathered. Adaptive sampling looks at the
-pixel's own blocks only, and stops where they make up a power of two.
+Samples are added in order, in blocks of 16. Each block's sum is converted to a 64-bit integer, and the
+integers are added. So a pixel's sum does not depend on how its blocks are grouped. Adaptive sampling uses
+only the pixel's own blocks, and stops only at a power of two.
 
-`add_samples` fills a `Tally`, once for each moment that the shutter is open; `resolve` makes pixels of it.
+`add_samples` fills a `Tally`, and is called once for each time step of the shutter. `resolve` converts the
+tally to pixels.
 """
 
 from __future__ import annotations
@@ -36,7 +37,7 @@ BLOCK = 16
 _LARGEST = f32(65504.0)
 """The largest half-precision number; nothing brighter can be written anyway."""
 _LEAST = 4 * BLOCK
-"""So many samples a pixel takes before it may stop."""
+"""The minimum number of samples before a pixel may stop."""
 _NINE_OF_TEN = 1.2815515655446004
 """The normal distribution's 90 % quantile."""
 _IDS = ALWAYS.index("object.I")
@@ -59,9 +60,12 @@ def _bounded(value):
 
 @step
 def _make_up(block, by_lobe):
-    """Round the light of a block to whole numbers of the fixed point's unit that add up: to the beauty, and lobe by
-    lobe to direct and to indirect light. What rounding and `_bounded` take away is taken from all parts alike; those
-    that are 0 stay so."""
+    """Round a block's light layers to fixed-point integers that sum exactly to the beauty pass, and its lobes
+    so that they sum to the direct and the indirect light.
+
+    The error from rounding and from `_bounded` is spread proportionally over the parts. Parts that are 0 stay
+    0.
+    """
     for group in range(3 if by_lobe else 1):
         whole_at = DIRECT if group == 1 else INDIRECT
         first = LIGHT if group == 0 else LOBE_SUMS + 3 * (group - 1)
@@ -83,8 +87,12 @@ def _make_up(block, by_lobe):
 
 @step
 def _at_most(variance, freedom):
-    """What a variance is at most, in nine cases of ten, that was estimated with so many degrees of freedom: its
-    quantile of chi-square as Wilson and Hilferty approximate it ("The Distribution of Chi-Square", 1931)."""
+    """Return the 90 % upper confidence bound of a variance that was estimated with `freedom` degrees of
+    freedom.
+
+    The chi-square quantile uses the approximation of Wilson and Hilferty ("The Distribution of Chi-Square",
+    1931).
+    """
     ninth = 2.0 / (9.0 * freedom)
     root = 1.0 - ninth - _NINE_OF_TEN * np.sqrt(ninth)
     return variance / (root * root * root)
@@ -92,20 +100,25 @@ def _at_most(variance, freedom):
 
 @step
 def _may_stop(samples):
-    """An adaptive pixel looks at its error where its samples are a power of two: there a Sobol sequence is complete,
-    and its error least. And who looks after every block will once see too small an error by chance, and stop: seldom
-    asked, nine pixels of ten have the error wanted instead of seven of eight, for an eighth more samples."""
+    """Return whether an adaptive pixel checks its error after this many samples.
+
+    It does so only at powers of two, where a Sobol sequence is complete and its error is smallest. A check
+    after every block would sooner or later underestimate the error by chance, and stop too early. With these
+    rare checks, nine pixels in ten reach the target error instead of seven in eight, for an eighth more
+    samples.
+    """
     return samples >= _LEAST and samples & (samples - 1) == 0
 
 
 @step
 def average_and_variance(spread, samples, blocks):
-    """The mean luminance of a pixel so far, and what its variance is at most.
+    """Return a pixel's mean luminance so far, and an upper bound on its variance.
 
-    Where few blocks happen to agree they say nothing yet, and a pixel that stopped whenever its error looks small
-    would stop where it is underestimated: so two bounds are asked, and the smaller one counts. How blocks differ
-    tells how well their samples complement each other, but a few blocks tell little; single samples are many, and
-    what they would give if each were random is more than the error of a sequence that is not.
+    A few blocks may agree by chance, and a pixel that stopped whenever its error looked small would stop
+    exactly when the error is underestimated. So two upper bounds are computed, and the smaller is used. The
+    variance between blocks reflects how well the samples are stratified, but is unreliable with few blocks.
+    The variance of single samples rests on many values, but treats them as independent, which overestimates
+    the error of a stratified sequence.
     """
     average = spread[0] / blocks
     between = max(spread[1] / blocks - average * average, 0.0) / (blocks - 1)
@@ -123,8 +136,8 @@ def _add(block, at, triple):
 
 @kernel
 def add_samples(world, x0, y0, x1, y1, start, stop, tally, bench, log):
-    """Add samples start <= s < stop of pixels x0 <= x < x1, y0 <= y < y1 to their tally, row by row. A log that is
-    given, not None, tells of every sample."""
+    """Add samples start <= s < stop of pixels x0 <= x < x1, y0 <= y < y1 to their tally, row by row. If
+    `log` is not None, every sample is recorded in it."""
     tables, limits = world.tables, world.limits
     block = bench.block
     record = bench.record[: RECORD if tally.sums.shape[1] > LOBE_SUMS else 0]
@@ -186,8 +199,8 @@ def add_samples(world, x0, y0, x1, y1, start, stop, tally, bench, log):
 
 @kernel
 def resolve(tally, columns, bench, out):
-    """Make pixels of a tally, in its order: out float32 (height, width, len(columns)), of all channels those
-    that `columns` name."""
+    """Convert a tally to pixels, in its order. `out` is float32 (height, width, len(columns)), and
+    receives the channels that `columns` select."""
     row = bench.row
     pixel = 0
     for y in range(out.shape[0]):

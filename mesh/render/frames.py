@@ -24,7 +24,7 @@ class Frame(NamedTuple):
 
 @inlined
 def to_local(frame, v):
-    """A direction of the world in the frame, whose z is the normal."""
+    """Transform a world-space direction into the local frame, whose z is the normal."""
     return Vec3(dot(v, frame.tangent), dot(v, frame.bitangent), dot(v, frame.normal))
 
 

@@ -1,14 +1,17 @@
-"""How much of what rough glass sends on gets away, and what makes up for the rest where no table can tell.
+"""Energy compensation for rough glass whose albedo cannot be taken from a table.
 
-As other lobes, glass is divided by its directional albedo E. That of brushed glass depends on four numbers besides the
-index of refraction, and bends sharply where total reflection begins; so does that of glass of an index next to 1.
-But nobody needs E itself. One random microfacet tells how much of what it sends on gets away; E is the mean of that,
-and over independent microfacets the mean of
+Like the other lobes, glass is divided by its directional albedo E. For anisotropic glass, E depends on four
+parameters besides the index of refraction, and bends sharply where total internal reflection begins. It also
+bends sharply for an index close to 1.
+
+But only 1 / E is needed. A random microfacet gives the fraction x of its scattered light that escapes, and E
+is the mean of x. Over independent microfacets, the mean of
 
     1 + (1 - x1) + (1 - x1)(1 - x2) + (1 - x1)(1 - x2)(1 - x3) + ...
 
-is 1 / E (Booth, "Unbiased Monte Carlo Estimation of the Reciprocal of an Integral", Nuclear Science and Engineering
-156, 2007). Very rough glass gets half again as much variance from it, which is why tables are used where they can be.
+is 1 / E (Booth, "Unbiased Monte Carlo Estimation of the Reciprocal of an Integral", Nuclear Science and
+Engineering 156, 2007). This adds half as much variance again to very rough glass, so tables are used wherever
+possible.
 """
 
 from __future__ import annotations
@@ -27,20 +30,23 @@ u32 = np.uint32
 
 _LEAST_TABLED = f32(1.2)
 _MOST_TERMS = 512
-"""Enough for what is seen half a degree above rough glass of an index next to 1, which loses 98 % of it."""
+"""Enough terms for a view half a degree above rough glass with an index close to 1, which loses 98 % of
+the light."""
 _ENOUGH = f32(1e-3)
-"""Where the product of what was lost is below this, the terms that are left out come to less than 0.1 % of the sum."""
+"""The series ends when the product of the losses is below this. The omitted terms then total less than 0.1
+% of the sum."""
 
 
 @step
 def is_tabled(anisotropy, ior):
-    """Whether the tables of albedo.py tell the albedo of such glass to 0.5 %."""
+    """Return whether the tables of albedo.py give the albedo of such glass to within 0.5 %."""
     return anisotropy <= ZERO and ior >= _LEAST_TABLED
 
 
 @step
 def glass_recovered(o, length, ax, ay, eta, seed):
-    """A random number whose mean is 1 / E, seen as in `got_away`; `seed` is all its chance (uint32)."""
+    """Return an estimate of 1 / E for the view that `got_away` describes. `seed` (uint32) is its only
+    source of randomness."""
     total = ONE
     lost = ONE
     for _ in range(_MOST_TERMS):
@@ -55,8 +61,8 @@ def glass_recovered(o, length, ax, ay, eta, seed):
 
 @step
 def got_away(o, length, ax, ay, eta, u, v):
-    """How much of what the visible microfacet (u, v) reflects and refracts no other one takes, seen from the unit
-    direction o, whose length after stretching is `length`."""
+    """Return the fraction of the light that the visible microfacet (u, v) reflects and refracts which no
+    other microfacet blocks. `o` is the unit view direction, and `length` is its length after stretching."""
     h = sample_visible(o, ax, ay, u, v)
     oh = dot(o, h)
     fresnel, beyond = dielectric(oh, eta)

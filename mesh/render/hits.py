@@ -41,10 +41,11 @@ f32 = np.float32
 
 
 class Vertex(NamedTuple):
-    """Where a ray met a surface.
+    """The point where a ray hit a surface.
 
-    normal: the triangle's, on the side that the ray came from, and `cosine` that of the angle between the two; side: 1 for
-    the front, -1 for the back; width: of the ray's cone there; color, alpha: the base colour.
+    `normal` is the triangle's normal on the side that the ray came from, and `cosine` is the cosine between
+    it and the ray. `side` is 1 for the front and -1 for the back. `width` is the width of the ray's cone at
+    the hit. `color` and `alpha` are the base colour.
     """
 
     hit: Hit

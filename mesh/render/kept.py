@@ -1,7 +1,8 @@
-"""Compiled kernels on disk: numba's cache, with a checksum on each file, and never worth an error.
+"""The disk cache for compiled kernels: numba's cache, with a checksum on each file. A failed read or write is
+never an error.
 
-What a disk has made of machine code might draw other pixels, or end the renderer at every start. A file that is not as
-it was written is compiled anew, and where none can be written the next process compiles as well.
+Corrupted machine code could render wrong pixels, or crash the renderer at every start. So a damaged file is
+compiled again. If the cache cannot be written, the next process compiles too.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ _SUM = 32
 
 
 class KernelCache(FunctionCache):
-    """Raises RuntimeError where there is no folder that it may use."""
+    """Raises RuntimeError if there is no usable cache folder."""
 
     def __init__(self, function: Callable[..., Any]) -> None:
         super().__init__(function)
@@ -38,14 +39,14 @@ class KernelCache(FunctionCache):
 
 
 class _CheckedFile(IndexDataCacheFile):
-    """Says that it has no kernel where its files are not as they were written."""
+    """A cache file that reports a miss if its checksum does not match."""
 
     def _dump(self, value: Any) -> bytes:
         data = super()._dump(value)
         return blake3(data).digest() + data
 
     def _load_index(self) -> dict[Any, str]:
-        """Which file has the code for which signature and processor."""
+        """Return the name of the data file for each signature and processor."""
         try:
             with Path(self._index_path).open("rb") as file:
                 pickle.load(file)  # numba's version, which is in the name of our folder
@@ -59,7 +60,7 @@ class _CheckedFile(IndexDataCacheFile):
 
 
 def _checked(data: bytes) -> Any:
-    """Raises ValueError where it is not what was written."""
+    """Verify the checksum and unpickle the data. Raises ValueError if it is damaged."""
     if blake3(data[_SUM:]).digest() != data[:_SUM]:
         raise ValueError("a damaged kernel")
     return pickle.loads(data[_SUM:])

@@ -72,7 +72,8 @@ def merge_bounds(a, b):
 
 @step
 def orientation_measure(cos_o, cos_e):
-    """The solid angle into which such lights can shine, weighted by the cosine beyond their normals."""
+    """Return the solid angle into which a cluster of lights can emit, weighted by the cosine outside the
+    cone of their normals."""
     o = acos(_clamped(cos_o))
     w = min(o + acos(_clamped(cos_e)), _PI)
     sin_o = sqrt(max(ONE - cos_o * cos_o, ZERO))

@@ -140,7 +140,8 @@ def _halve(bounds, order, around, links, todo, bins, filled, left, right):
 
 @step
 def _write_child(nodes, start, lane, bounds):
-    """What light_vector.py reads of one child, of the node whose numbers begin at `start`."""
+    """Write one child's bounds in the layout that light_vector.py reads. The node's values begin at index
+    `start`."""
     squared = 0.0
     for k in range(3):
         low, high = bounds[LOW + k], bounds[HIGH + k]
@@ -157,8 +158,12 @@ def _write_child(nodes, start, lane, bounds):
 
 @kernel
 def _widen(around, halves, nodes, links, parents, slots, held, todo):
-    """Fill the tree of BRANCHES children a node: of each, those that are dearest are opened as long as there is room.
-    Returns the number of nodes."""
+    """Collapse the binary tree into one with up to BRANCHES children per node, and return the number of
+    nodes.
+
+    Each node repeatedly replaces its costliest inner child by that child's two children, until the node is
+    full or has only leaves.
+    """
     made = 1
     todo[0] = 0
     parents[0] = -1

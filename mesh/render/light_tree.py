@@ -37,8 +37,11 @@ class LightTree(NamedTuple):
 
 
 class Receiver(NamedTuple):
-    """Where light is wanted: lights are chosen by what they could bring there. Its normal is a unit vector; `both_sides`
-    where the surface lets light through, so that lights behind it count too."""
+    """The point being lit. Lights are chosen by their possible contribution there.
+
+    `normal` is a unit vector. `both_sides` is set if the surface transmits light, so that lights behind it
+    count too.
+    """
 
     position: Vec3
     normal: Vec3

@@ -26,10 +26,11 @@ from mesh.render.vector import (
 )
 
 BRANCHES = 8
-"""Children of a node, and lanes of its vectors: part of the contract with every processor."""
+"""The number of children of a node, and of lanes in its vectors. It must be the same on every processor."""
 CENTRE, RADIUS, FACING, COS_SPREAD, SIN_SPREAD, COS_EMISSION, STRENGTH = 0, 3, 4, 7, 8, 9, 10
-"""Rows of a node, each of a number for every child: centre and radius of the sphere its lights are in, the middle of
-the directions they face, cosine and sine of how far these spread, cosine of how far each shines, power."""
+"""The rows of a node, each with one value per child: the centre and radius of the lights' bounding sphere,
+the axis of their normals, the cosine and sine of the normals' spread, the cosine of the emission angle,
+and the power."""
 NODE_FLOATS = 11 * BRANCHES
 
 _PLACE = types.UniTuple(types.float32, 6)
@@ -59,7 +60,8 @@ def _closer(builder, cosines, sines, by_cosines, by_sines):
 
 
 def _importances(builder, nodes, node, place, both_sides):
-    """Of the eight children. What surrounds the point, or touches it, gives as much as at its rim."""
+    """Return the importances of the eight children. A child whose sphere contains or touches the point is
+    treated as if the point were on its rim."""
     mul, sub = builder.fmul, builder.fsub
     base, start = floats(builder, nodes), builder.mul(node, index(NODE_FLOATS))
 
@@ -73,7 +75,7 @@ def _importances(builder, nodes, node, place, both_sides):
     squared, least = _dot(builder, to_light, to_light), mul(radius, radius)
     outside = builder.fcmp_ordered(">", squared, least)
     inverse = builder.fdiv(_all(1.0), _root(builder, squared))
-    # Half the angle under which the point sees the child.
+    # The half-angle that the child subtends at the point.
     sin_seen = mul(radius, inverse)
     cos_seen = _root(builder, sub(_all(1.0), mul(sin_seen, sin_seen)))
 
@@ -83,12 +85,13 @@ def _importances(builder, nodes, node, place, both_sides):
     def sine_of(cosine):
         return _root(builder, sub(_all(1.0), mul(cosine, cosine)))
 
-    # At most how squarely it shines at the point: the angle from what it faces, less the spread, less its size.
+    # An upper bound on the emission cosine: the angle between the cluster's axis and the point, reduced by
+    # the cone's spread and by the cluster's angular size.
     facing = [row(FACING + k) for k in range(3)]
     cos_faced = sub(_all(0.0), mul(_dot(builder, to_light, facing), inverse))
     turned = _closer(builder, cos_faced, sine_of(cos_faced), row(COS_SPREAD), row(SIN_SPREAD))
     cos_shone, _ = closer_by_size(*turned)
-    # At most how squarely the point's surface faces it.
+    # An upper bound on the cosine between the surface normal and the direction to the cluster.
     cos_met = mul(_dot(builder, to_light, normal), inverse)
     cos_met = builder.select(both_sides, called(builder, "llvm.fabs.v8f32", cos_met), cos_met)
     cos_met, _ = closer_by_size(cos_met, sine_of(cos_met))

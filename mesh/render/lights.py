@@ -1,8 +1,8 @@
-"""All lights: the environment, the file's punctual lights, and triangles that shine.
+"""Samples all lights: the environment, the file's punctual lights, and emissive triangles.
 
-A first choice, by power with an alias table (Vose 1991), is among the environment, the lights at infinity, and
-all the lights that are somewhere; among those `light_tree` chooses. Units are glTF's: lux and candela, taken as
-radiometric one to one.
+A first choice by power, with an alias table (Vose 1991), selects the environment, one of the lights at
+infinity, or the group of all lights with a position. Within that group, `light_tree` chooses. The units are
+glTF's lux and candela, used one to one as radiometric units.
 """
 
 from __future__ import annotations
@@ -26,20 +26,26 @@ F32 = NDArray[np.float32]
 
 DIRECTIONAL, POINT, SPOT = 0, 1, 2
 PUNCTUAL = 16
-"""Columns: kind, position, direction it shines along, intensity (3), range, cos inner, cos outer."""
+"""Columns: kind, position, direction of emission, intensity (3), range, cos inner, cos outer."""
 TRIANGLE_LIGHT = 12
-"""Columns: first corner, two edges, area, and 1 or -1 for the side of the edges' cross product that shines, 0 for
-both."""
+"""Columns: first corner, two edges, area, and the emitting side: 1 or -1 relative to the edges' cross
+product, or 0 for both."""
 BOTH_SIDES = 0.0
 _SPOT_RIM = 0.9999
-"""The cosine of how far beyond a spot's cone the tree still takes it to shine."""
+"""The cosine of the margin by which the light tree widens a spot light's cone."""
 
 
 class Lights(NamedTuple):
-    """chance float32 (n,) of the first choice, which sum to 1: the environment, lights at infinity, the tree; far
-    int32 (n,): the punctual row of those at infinity, -1 for others; alias_share (n,) and alias (n,): Vose's table.
-    punctual float32 (p, PUNCTUAL); triangles float32 (t, TRIANGLE_LIGHT); ids int32 (t, 2): instance, triangle.
-    The tree's lights are the punctual ones and then the triangles; entries is 0 where nothing shines."""
+    """The arrays for sampling lights.
+
+    `chance` is float32 (n,) and sums to 1: the probabilities of the first choice among the environment, the
+    lights at infinity and the tree. `far` is int32 (n,): the row in `punctual` of each light at infinity, and
+    -1 for the other entries. `alias_share` (n,) and `alias` (n,) are Vose's table.
+
+    `punctual` is float32 (p, PUNCTUAL), `triangles` float32 (t, TRIANGLE_LIGHT), and `ids` int32 (t, 2):
+    instance and triangle. The tree holds the punctual lights, followed by the triangles. `entries` is 0 if
+    nothing emits light.
+    """
 
     chance: F32
     far: NDArray[np.int32]
@@ -121,14 +127,15 @@ def make_lights(
 
 
 def _bounds(powers: NDArray[np.float64], punctual: F32, triangles: F32) -> F32:
-    """What the tree is told of each light; a triangle shines by the cosine, a lamp within its cone."""
+    """Return each light's bounds for the light tree. A triangle emits with a cosine falloff, and a lamp
+    within its cone."""
     p = len(punctual)
     bounds = np.zeros((len(powers), BOUNDS), np.float32)
     bounds[:, POWER] = powers
     bounds[:p, LOW : LOW + 3] = bounds[:p, HIGH : HIGH + 3] = punctual[:, 1:4]
     bounds[:p, AXIS : AXIS + 3] = punctual[:, 4:7]
-    # A spot's outer cone holds all it gives, and a little more, so that no rounding leaves out what it lights at its
-    # rim, or its very middle; a point shines all round.
+    # A spot light's outer cone contains all its light. The margin keeps rounding from excluding its rim or
+    # its exact centre. A point light emits in all directions.
     bounds[:p, COS_O] = np.where(punctual[:, 0] == SPOT, punctual[:, 12], -1.0)
     bounds[:p, COS_E] = np.where(punctual[:, 0] == SPOT, _SPOT_RIM, 0.0)
     first = triangles[:, 0:3]
@@ -150,13 +157,14 @@ def _fill_facing(triangles, bounds):
 
 
 def _filled(rows):
-    """At least one row, since kernels index before they compare."""
+    """Pad an empty array to one row, because kernels index before they compare."""
     return rows if len(rows) else np.zeros((1, rows.shape[1]), rows.dtype)
 
 
 @step
 def choose_light(lights, u):
-    """The first choice by u: 0 the environment, the last the tree, between them lights at infinity."""
+    """Make the first choice with the random number `u`. Entry 0 is the environment, the last is the tree,
+    and those between are lights at infinity."""
     x = u * f32(lights.entries)
     entry = min(i32(x), i32(lights.entries - 1))
     if x - f32(entry) < lights.alias_share[entry]:
@@ -221,8 +229,8 @@ def _fill_triangles(out, ids, instance, matrix, positions, triangles, side, area
 def triangle_lights(
     instance: int, matrix: Sequence[float], positions: F32, triangles: NDArray[np.int32], side: float
 ) -> tuple[F32, NDArray[np.int32], F32]:
-    """World-space records (m, TRIANGLE_LIGHT), ids (m, 2) and areas (m,) of a mesh that shines; `matrix` is
-    the twelve floats of its 3 x 4 transform, `side` which side shines."""
+    """Return the world-space records (m, TRIANGLE_LIGHT), IDs (m, 2) and areas (m,) of an emissive mesh.
+    `matrix` is the twelve floats of its 3 x 4 transform, and `side` is the emitting side."""
     m = len(triangles)
     out, ids = np.zeros((m, TRIANGLE_LIGHT), np.float32), np.zeros((m, 2), np.int32)
     areas = np.zeros(m, np.float32)

@@ -86,7 +86,7 @@ class Cloth(NamedTuple):
 
 
 class Chances(NamedTuple):
-    """How likely each lobe is sampled; 0 where it is not there."""
+    """The probability of sampling each lobe. It is 0 for a lobe that is absent."""
 
     specular: np.float32
     diffuse: np.float32
@@ -128,12 +128,13 @@ def _coat_over(albedos, s, cosine):
 
 @inlined
 def _cloth_over(albedos, s, cosine, above):
-    """By what the sheen's colour is scaled under layers that leave `above`; what it reflects, and what it leaves."""
+    """Return the scale of the sheen's colour, the fraction of light that it reflects, and the fraction
+    that it passes down. `above` is the fraction that the layers above let through."""
     strongest = largest(s.sheen)
     if not strongest > ZERO:
         return above, ZERO, above
     albedo = cloth_albedo(albedos, cosine, s.sheen_roughness)
-    # At grazing angles Ashikhmin's visibility gives more light than there is.
+    # At grazing angles, Ashikhmin's visibility term reflects more light than arrives.
     scale = above / max(albedo, ONE)
     taken = strongest * scale * albedo
     return scale, taken, max(above - taken, ZERO)
@@ -174,15 +175,18 @@ def _recovered(dielectric, f90, metal, metalness, flat, slope, lost):
 
 @step
 def make_lobes(albedos, s, o, geometric, coat_normal, seed):
-    """The lobes of the Surface `s` seen from o; both normals are on the viewer's side.
+    """Return the lobes of the Surface `s` seen from `o`. Both normals are on the viewer's side.
 
-    `seed` (uint32) is all the chance there is in what some rough glass makes up for: see glass.py."""
+    `seed` (uint32) is the only source of randomness in the energy compensation of some rough glass: see
+    glass.py.
+    """
     rough = max(s.roughness, _LEAST_ROUGHNESS)
     ay = rough * rough
     ax = along_tangent(ay, s.anisotropy)
     stretched_o = stretched(o, ax, ay)
 
-    # From the top: what each layer reflects is its weight, and those below get the rest.
+    # Process the layers from the top. Each layer's weight is what it reflects, and the layers below get the
+    # rest.
     coat, above = _coat_over(albedos, s, dot(o, coat_normal))
     weight_coat = ONE - above
     cloth, weight_cloth, below = _cloth_over(albedos, s, o.z, above)

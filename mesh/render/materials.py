@@ -58,7 +58,8 @@ class Materials(NamedTuple):
 
 
 class Spot(NamedTuple):
-    """Where on a mesh's skin a ray met it: both uv sets, vertex colour, footprint in uv, mip jitter."""
+    """The texturing inputs at a hit: both UV sets, the vertex colour, the footprint in UV space, and the
+    mip jitter."""
 
     u0: np.float32
     v0: np.float32
@@ -94,7 +95,7 @@ def _has(materials, material, which):
 
 @step
 def _channel(materials, material, which, spot, channel):
-    """One channel of a texture, alpha being the fourth; 1 where there is none."""
+    """Return one channel of a texture, where 3 is alpha, or 1 if the material lacks that texture."""
     if not _has(materials, material, which):
         return ONE
     color, alpha = _map(materials, material, which, spot)

@@ -1,9 +1,9 @@
-"""Elementary functions whose every bit is ours: float32, from + - * / and sqrt alone.
+"""Elementary float32 functions that are bit-identical on every machine, built only from + - * / and sqrt.
 
-The C library's sin, exp or pow differ between machines in the last bit, and one bit changes a path. IEEE 754
-fixes + - * / sqrt and floor everywhere, so polynomials written with them, uncontracted, give the same picture
-on every CPU. Coefficients: S. Moshier, Cephes Mathematical Library, single precision; errors are below 2 ulp
-in the ranges used. Nothing here may be called with NaN where a comment says so.
+The C library's sin, exp and pow differ between machines in the last bit, and one bit changes a path. IEEE 754
+defines + - * / sqrt and floor exactly, so polynomials that use them without contraction give the same image
+on every CPU. The coefficients are from S. Moshier, Cephes Mathematical Library, single precision. Errors are
+below 2 ulp in the ranges used. Some functions must not be called with NaN, as their comments state.
 """
 
 from __future__ import annotations

@@ -1,7 +1,8 @@
-"""Which objects and materials a pixel shows and how much of it: Cryptomatte's ranked pairs, counted by sample.
+"""Counts by sample which objects and materials cover a pixel, for Cryptomatte's ranked pairs of ID and
+coverage.
 
-A sample weighs one, since the pixel filter chooses where it lies. What a pixel shows is counted in a few
-slots; a pixel of more objects than slots does not name the last ones to be met.
+Every sample has weight one, because the pixel filter determines its position. The counts are kept in a few
+slots. If a pixel has more objects than slots, those that are hit last are omitted.
 """
 
 from __future__ import annotations

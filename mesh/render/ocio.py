@@ -1,6 +1,6 @@
-"""Views of OpenColorIO configurations, by way of OpenImageIO: for those who have a studio's or a film's own look.
+"""Applies views of OpenColorIO configurations through OpenImageIO, for studios and films with their own look.
 
-The views in `views.py` are the same bytes on every machine; these are as OpenColorIO computes them here.
+The views in `views.py` give the same bytes on every machine. These depend on this machine's OpenColorIO.
 """
 
 from __future__ import annotations
@@ -14,9 +14,10 @@ from mesh.model.look import OcioView
 from mesh.render.views import exposed, strips
 
 _LINEAR_REC709 = ("lin_rec709", "lin_rec709_scene", "lin_srgb", "Linear Rec.709 (sRGB)", "Linear Rec.709")
-"""What configurations call the renderer's colours, in their names or aliases."""
+"""The names and aliases that configurations use for the renderer's colour space."""
 _AT_ONCE = 1 << 22
-"""Pixels; what is in between takes ten times the memory that they do, and each time the configuration is read again."""
+"""The number of pixels in one batch. The intermediate results take ten times their memory, but each batch
+reads the configuration again."""
 
 
 class OcioUnusable(MeshError):

@@ -1,9 +1,9 @@
-"""A frame's payloads put together and written: EXR with all channels, PNG through a view transform.
+"""Assembles a frame's payloads and writes it: EXR with all channels, or PNG through a view transform.
 
-Needs numpy and OpenImageIO, never numba. Layers are channels called `layer.X`, as compositing programs want
-them, and the engine's notes become attributes. Files depend on pixels and the metadata given and on nothing
-else, so any number of nodes gives the same bytes. Each is written beside its target under another name,
-made durable, then renamed: a reader sees the whole file or none.
+It needs numpy and OpenImageIO, but never numba. Layers are channels named `layer.X`, as compositing programs
+expect, and the engine's notes become attributes. Files depend only on the pixels and the given metadata, so
+any number of nodes gives the same bytes. Each file is written beside its target under a temporary name,
+synced and renamed, so a reader sees the whole file or none.
 """
 
 from __future__ import annotations
@@ -37,9 +37,9 @@ from mesh.system import files, resources
 F32 = NDArray[np.float32]
 
 _PNG_END = b"\x00\x00\x00\x00IEND\xaeB`\x82"
-"""The chunk that every PNG ends with; without it the picture is there, and strict readers refuse it."""
+"""The chunk that ends every PNG. Without it the pixels are complete, but strict readers refuse the file."""
 _NEARLY_FULL = 1 << 20
-"""Bytes; with less left a file that was cut off was cut off by that."""
+"""If fewer bytes than this are free, a truncated file is attributed to a full disk."""
 
 
 class FrameNotWritten(MeshError):
@@ -59,7 +59,7 @@ class FormatUnknown(MeshError):
 
 @dataclass(frozen=True, slots=True, eq=False)
 class Frame:
-    """A whole frame: pixels float32 (height, width, planes), and what its files are to say."""
+    """A whole frame: float32 pixels (height, width, planes), and the metadata for its files."""
 
     pixels: F32
     planes: tuple[str, ...]
@@ -67,10 +67,11 @@ class Frame:
 
 
 def assemble(payloads: Iterable[Payload], scratch: Path | None = None) -> Frame:
-    """The whole frame from payloads that cover it; a very large one lies in a nameless file in the folder `scratch`.
+    """Assemble a frame from payloads that cover it. A very large frame is mapped from an unnamed file in the
+    folder `scratch`.
 
-    Raises FrameIncomplete where a bucket is missing, BadPixels where payloads are of different frames,
-    FrameNotWritten where the folder has no room.
+    Raises FrameIncomplete if a bucket is missing, BadPixels if the payloads belong to different frames, and
+    FrameNotWritten if the folder has no free space.
     """
     first: Payload | None = None
     grid = Grid(1, 1, 1)
@@ -89,7 +90,7 @@ def assemble(payloads: Iterable[Payload], scratch: Path | None = None) -> Frame:
             rect = grid.rect(index)
             frame[rect.y0 : rect.y1, rect.x0 : rect.x1] = pixels
             missing.discard(index)
-        # Before the next is unpacked: each may be half a gigabyte.
+        # Free this payload before the next is unpacked, because each may be half a gigabyte.
         del payload, pixels
     if first is None or missing:
         raise FrameIncomplete(missing=_listed(missing) if first is not None else "all")
@@ -98,13 +99,15 @@ def assemble(payloads: Iterable[Payload], scratch: Path | None = None) -> Frame:
 
 
 def _room(shape: tuple[int, int, int], scratch: Path | None) -> F32:
-    """Black pixels. Those in a file the system can write out when it needs the memory for something else."""
+    """Allocate a black frame. On Linux, a large one is mapped from a file in `scratch`, so that the system
+    can page it out."""
     size = 4 * math.prod(shape)
     if scratch is None or size <= FRAME_IN_MEMORY or sys.platform != "linux":
         return np.zeros(shape, np.float32)
     try:
         with tempfile.TemporaryFile(dir=scratch) as file:
-            # A disk that fills up later would end the process instead of being told.
+            # Reserve the space now. With a mapped file, a full disk would later kill the process instead of
+            # raising an error.
             os.posix_fallocate(file.fileno(), 0, size)
             return np.memmap(file, np.float32, "r+", shape=shape)
     except OSError as error:
@@ -136,9 +139,12 @@ def write_frame(
     metadata: Sequence[tuple[str, str]] = (),
     look: Look = Look(),  # noqa: B008 - frozen
 ) -> Remark | None:
-    """Write an assembled frame as its ending says: .exr, whose light no look changes, or .png with
-    this `look`. Returns what people should be told of it. Raises FrameNotWritten, FormatUnknown, DenoiserMissing,
-    OcioUnusable."""
+    """Write an assembled frame in the format of the path's extension. `look` never changes the light values
+    of an .exr, but is applied to a .png.
+
+    Returns a remark for the user, if any. Raises FrameNotWritten, FormatUnknown, DenoiserMissing,
+    OcioUnusable.
+    """
     ending = path.suffix.lower()
     if ending == ".exr":
         _write(path, _exr_spec(frame, metadata, look.depth), frame.pixels)
@@ -170,7 +176,8 @@ def _exr_spec(frame: Frame, metadata: Sequence[tuple[str, str]], depth: Depth) -
         spec.alpha_channel = frame.planes.index("A")
     spec.attribute("compression", "zip")
     spec.attribute("oiio:ColorSpace", "lin_rec709")
-    # OpenImageIO adds the time of writing unless told one; files must not depend on it.
+    # OpenImageIO stores the current time unless it is given one, and files must not depend on when they were
+    # written.
     attributes = [("DateTime", "1970:01:01 00:00:00"), *frame.notes.facts, *metadata]
     for matte, names in frame.notes.mattes:
         attributes += matte_metadata(matte, names)
@@ -198,7 +205,7 @@ def _write(path: Path, spec: OpenImageIO.ImageSpec, pixels: NDArray[np.float32] 
 def _write_image(
     temporary: Path, path: Path, spec: OpenImageIO.ImageSpec, pixels: NDArray[np.float32] | NDArray[np.uint8]
 ) -> None:
-    # Asked of the system first, whose reason is clearer than the library's.
+    # Create the file directly first, because the system's error is clearer than the library's.
     with temporary.open("wb"):
         pass
     out = OpenImageIO.ImageOutput.create(str(temporary))
@@ -215,15 +222,15 @@ def _write_image(
 
 
 def _check_whole(temporary: Path, path: Path) -> None:
-    """Read the last line back: a disk that fills up while a PNG is written is told by no return value. Raises
-    FrameNotWritten."""
+    """Read the last scanline back, because no return value reports a disk that fills up while a PNG is
+    written. Raises FrameNotWritten."""
     image = OpenImageIO.ImageInput.open(str(temporary))
     last = None
     if image is not None:
         last = image.read_scanline(image.spec().height - 1, 0, OpenImageIO.UNKNOWN)
         image.close()
     if last is None or (path.suffix.lower() == ".png" and not _ends_with(temporary, _PNG_END)):
-        OpenImageIO.geterror()  # which would be told of the next file
+        OpenImageIO.geterror()  # clear the error, or it would be reported for the next file
         raise FrameNotWritten(path=path, reason=_why_cut_off(path, ""))
 
 
@@ -234,7 +241,7 @@ def _ends_with(file: Path, end: bytes) -> bool:
 
 
 def _why_cut_off(path: Path, words: str) -> str:
-    """Why a file is not whole: the usual reason where it is that, else what the library says."""
+    """Return why a file is truncated: a full disk if little space is free, or else the library's message."""
     if resources.disk_usage(path.parent).free < _NEARLY_FULL:
         return "the disk is full"
     return words.strip().rstrip(".") or "the file is cut off"

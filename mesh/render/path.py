@@ -1,4 +1,4 @@
-"""What one sample comes to: the record of a path, and how its light is added up and clamped."""
+"""The result of one sample: the record of a path, and how its light is summed and clamped."""
 
 from __future__ import annotations
 
@@ -16,7 +16,8 @@ _FAR = np.float32(np.inf)
 
 
 class FirstSurface(NamedTuple):
-    """What the camera sees, for the layers that tell of it; alpha is 1, or 0 where there is no surface."""
+    """The first surface that the camera ray hits, for the layers that describe it. `alpha` is 1, or 0 if
+    there is no surface."""
 
     alpha: np.float32
     albedo: Color
@@ -31,8 +32,11 @@ NO_SURFACE = FirstSurface(ZERO, BLACK, NOWHERE, NOWHERE, ZERO, np.int32(-1), np.
 
 
 class Path(NamedTuple):
-    """What one sample found: its radiance, the first surface, and the parts of the radiance: light seen directly, given
-    off by surfaces and by the environment, and light by way of one surface, and of more."""
+    """The result of one sample: its radiance, the first surface, and the components of the radiance.
+
+    `emission` and `background` are the light that the camera sees directly, from surfaces and from the
+    environment. `direct` has scattered at one surface, and `indirect` at more than one.
+    """
 
     radiance: Color
     first: FirstSurface
@@ -44,9 +48,12 @@ class Path(NamedTuple):
 
 @merged
 def path_result(first, emission, background, light, direct, clamp, bounce, record, log):
-    """The Path of what the camera sees directly (surfaces, then the environment), and of all other light, of which
-    `direct` came by one surface. That light is clamped as one; where it is no number, it is left out. The record, if
-    it has room, gets it lobe by lobe."""
+    """Build the Path from the directly visible `emission` and `background`, and all other `light`, of which
+    `direct` scattered at one surface.
+
+    `light` is clamped as a whole, and dropped if it is not finite. If `record` is not empty, it receives that
+    light by lobe.
+    """
     most = largest(light)
     scale = ONE
     if not most < _FAR:

@@ -32,14 +32,15 @@ _LARGEST_SIDE = 1 << 17
 _LARGEST_BUCKET = 4096
 _MOST_PLANES = 1024
 _MATTES = b',"mattes":'
-"""Where the last part of the notes begins; within a text JSON has no bare quotes."""
+"""Marks the start of the last part of the notes. It cannot occur inside a JSON string, where quotes are
+escaped."""
 _MOST_BEFORE_MATTES = 256 << 10
-"""Bytes of the notes, with the planes' names."""
+"""The maximum size in bytes of the notes before the mattes, including the names of the planes."""
 _LEVEL = 3
 Pixels = NDArray[np.float32]
 
 EXPOSURE = "mesh:exposure"
-"""The fact that tells which exposure suits the job, in stops; engines that found none leave it out."""
+"""The attribute that holds the exposure that suits the job, in stops. An engine that found none omits it."""
 
 
 class BadPixels(MeshError):
@@ -48,19 +49,19 @@ class BadPixels(MeshError):
 
 @dataclass(frozen=True, slots=True)
 class Notes:
-    """What files say about a frame beside its pixels, by the engine's knowledge; the same in all units of it, but for the
-    names in its mattes."""
+    """The metadata that the engine supplies for a frame's files. It is the same in all units of the frame,
+    except for the names in `mattes`."""
 
     facts: tuple[tuple[str, str], ...] = ()
     """Attributes of the files."""
     exact: tuple[str, ...] = ()
     """Planes that half precision would spoil: positions, ids, counts."""
     mattes: tuple[tuple[str, tuple[str, ...]], ...] = ()
-    """Of each Cryptomatte, by what its planes' names begin with: the names of what is seen in this unit."""
+    """For each Cryptomatte, the prefix of its planes' names, and the names that are visible in this unit."""
 
     @property
     def exposure(self) -> float | None:
-        """Stops that suit the whole job; None where its engine says nothing of the kind."""
+        """The exposure in stops that suits the whole job, or None if the engine reports none."""
         try:
             return min(MOST_STOPS, max(-MOST_STOPS, float(dict(self.facts)[EXPOSURE])))
         except (KeyError, ValueError):
@@ -83,7 +84,7 @@ class Payload:
 
 
 def encode(payload: Payload) -> bytes:
-    """The payload as bytes. Raises ValueError where a bucket has not its rectangle's shape."""
+    """Return the payload as bytes. Raises ValueError if a bucket's shape differs from its rectangle's."""
     unit, grid = payload.unit, payload.grid
     head = _HEADER.pack(_MAGIC, unit.frame, unit.start, unit.stop, grid.width, grid.height, grid.bucket)
     return pack(head, _pieces_of(payload))
@@ -160,7 +161,8 @@ class Pieces:
         self._decompressor = zstandard.ZstdDecompressor()
 
     def next(self, expected: int | None) -> bytes:
-        """The next piece's bytes, `expected` of them; notes, whose size is not known, where None."""
+        """Decompress the next piece, which must have `expected` bytes. Pass None for the notes, whose size
+        is unknown."""
         if self._at + _LENGTH.size > len(self._data):
             raise BadPixels(reason="it is cut short")
         (length,) = _LENGTH.unpack_from(self._data, self._at)
@@ -187,13 +189,17 @@ class Pieces:
 
 
 def same_piece(whole: bytes, unit: Unit, piece: bytes, of: Unit, tolerance: Tolerance = EXACT) -> bool:
-    """Whether the payload `whole`, said to be of `unit`, shows in the buckets of `of` what the payload `piece` does: the
-    very bits, or pixels within `tolerance`. A payload that is damaged, or of something else, does not."""
+    """Return whether the payload `whole`, which claims to cover `unit`, matches the payload `piece` in the
+    buckets of `of`.
+
+    The pixels must be bit-identical, or within `tolerance`. A payload that is damaged or covers something
+    else does not match.
+    """
     try:
         (ours, rendered), (theirs, buckets) = unfold(piece), unfold(whole)
         if (theirs.unit, theirs.grid, theirs.planes, ours.unit) != (unit, ours.grid, ours.planes, of):
             return False
-        if tolerance == EXACT and theirs.notes != ours.notes:  # such as the exposure, which shapes a PNG
+        if tolerance == EXACT and theirs.notes != ours.notes:  # such as the exposure, which affects a PNG
             return False
         claimed = [pixels for index, pixels in enumerate(buckets, unit.start) if of.start <= index < of.stop]
         again = list(rendered)

@@ -1,4 +1,4 @@
-"""What people should be told of a picture: one that is black or white says nothing of why it is."""
+"""Detects an all-black or all-white frame, so that the user can be told why it looks that way."""
 
 from __future__ import annotations
 
@@ -9,11 +9,12 @@ from mesh.model.look import Remark
 from mesh.render.views import strips
 
 _NEARLY = 8
-"""Of 255: what is so close to black or to white looks like it."""
+"""An 8-bit value within this distance of 0 or 255 looks black or white."""
 
 
 def remark_on_light(pixels: NDArray[np.float32]) -> Remark | None:
-    """Of a frame (height, width, channels), whose first four are its light and what surfaces cover of it."""
+    """Return why a frame is black, or None if it has any light. `pixels` is (height, width, channels),
+    beginning with RGBA."""
     for part in strips(pixels):
         if bool((part[:, :, :3] > 0.0).any()):
             return None
@@ -21,7 +22,8 @@ def remark_on_light(pixels: NDArray[np.float32]) -> Remark | None:
 
 
 def remark_on_picture(shown: NDArray[np.uint8], metered: float) -> Remark | None:
-    """Of a PNG's bytes, which have so many stops of exposure that nobody asked for."""
+    """Return the remark for a PNG's 8-bit pixels, if any. `metered` is the exposure correction, in stops,
+    that was applied without being requested."""
     if int(shown.max()) < _NEARLY:
         return Remark.DARK
     if int(shown.min()) > 255 - _NEARLY:

@@ -26,7 +26,7 @@ _MIE_SCATTER, _MIE_EXTINCT, _MIE_G = 3.996e-3, 4.44e-3, 0.8
 _MANY = 0.35
 """The share of out-scattered light that comes back as sky light."""
 _SUN_RADIUS = 0.022
-"""In radians: five times the real one."""
+"""The sun's angular radius in radians, which is five times the real one."""
 _GROUND_ALBEDO = (0.30, 0.28, 0.25)
 
 

@@ -19,14 +19,15 @@ f32 = np.float32
 
 LEAST_COSINE = f32(1e-4)
 _GRAZING = f32(5.0)
-"""Views of a cosine below so many times the perceptual roughness get most of the entries."""
+"""Views whose cosine is below this multiple of the perceptual roughness get most of the entries."""
 _GOLDEN = f32(0.618034)
 _POINTS = 384
 
 
 @step
 def cosine_of(place, roughness):
-    """The cosine whose entry stands at `place`, 0 .. 1, where the perceptual roughness towards the view is this."""
+    """Return the cosine of the entry at `place`, from 0 to 1, given the perceptual `roughness` in the
+    view's direction."""
     bend = _GRAZING * roughness
     square = place * place
     return min(max(bend * square / (bend + ONE - square), LEAST_COSINE), ONE)
@@ -42,7 +43,8 @@ def cosine_place(cosine, roughness):
 
 @step
 def roughness_of(place, least):
-    """The perceptual roughness whose entry stands at `place`, 0 .. 1; `least` is the root of that at 0."""
+    """Return the perceptual roughness of the entry at `place`, from 0 to 1. `least` is the square root of
+    the roughness at 0."""
     root = least + place * (ONE - least)
     return root * root
 

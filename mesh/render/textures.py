@@ -63,7 +63,7 @@ def _fill_decode(decode):
 
 @step
 def _place(width, x, y):
-    """Where a texel is inside its level."""
+    """Return a texel's index within its level, which is stored in tiles of 4 x 4."""
     tiles = (width + 3) >> 2
     return (i64((y >> 2) * tiles + (x >> 2)) << 4) + ((y & 3) << 2) + (x & 3)
 

@@ -1,6 +1,8 @@
-"""What one path met, row by row: how a sample is told to people. Kernels write it only for a sample that is watched.
+"""Logs the events along one path, so that a sample can be explained to the user. Kernels write the log only
+for a sample that is being traced.
 
-A log is float64 (rows, COLUMNS), which holds ids and float32 values alike; its first row counts the others.
+A log is a float64 array (rows, COLUMNS), which holds both IDs and float32 values exactly. Its first row holds
+the number of rows that follow.
 """
 
 from __future__ import annotations
@@ -17,7 +19,7 @@ from mesh.render.kernel import step
 from mesh.render.vector import address, index
 
 ROWS = 4096
-"""The longest story; what comes after is not told."""
+"""The maximum number of events in a log. Later events are dropped."""
 COLUMNS = 16
 """kind, bounce, instance, triangle, material, and eleven numbers that `Event` explains."""
 FIRST_NUMBER = 5
@@ -28,27 +30,28 @@ DEEP, UNLIT_SURFACE, ABSORBED, ROULETTE, PASSED_MANY = range(5)
 
 
 class Event(IntEnum):
-    """Kinds of rows, and their numbers."""
+    """The kinds of row, and the numbers that each holds."""
 
     CAMERA = CAMERA
     """A ray leaves the camera: origin (3), direction (3), film position (2)."""
     PASS = PASS
     """It passes a surface with alpha: position (3), coverage there."""
     VERTEX = VERTEX
-    """It meets a surface: position (3), normal (3), distance, 1 or -1 for its side, throughput (3)."""
+    """It hits a surface: position (3), normal (3), distance, 1 or -1 for the side, throughput (3)."""
     EMIT = EMIT
-    """That surface shines: radiance (3), MIS weight, contribution (3)."""
+    """That surface emits light: radiance (3), MIS weight, contribution (3)."""
     LIGHT = LIGHT
-    """A light is asked: direction (3), distance, what it would bring (3), chance, share that is not in shadow."""
+    """A light is sampled: direction (3), distance, unshadowed contribution (3), probability, unshadowed
+    fraction, weight."""
     BOUNCE = BOUNCE
-    """A direction is followed: direction (3), density, throughput from here on (3)."""
+    """The path scatters: direction (3), density, throughput from here on (3), cosine."""
     MISS = MISS
-    """The environment is met: radiance (3), MIS weight, contribution (3)."""
+    """The ray escapes to the environment: radiance (3), MIS weight, contribution (3), direction (3)."""
     END = END
     """The path ends for the reason `Why`."""
     RESULT = RESULT
-    """What the sample is worth: radiance (3), by how much the firefly clamp scaled what was not seen directly,
-    and what came directly from lights (3)."""
+    """The sample's result: radiance (3), the factor by which the firefly clamp scaled the light that was
+    not seen directly, and the direct lighting (3)."""
 
 
 class Why(IntEnum):
@@ -87,9 +90,11 @@ def _write(_context, base, numbers):  # noqa: ARG001 - an intrinsic's parameters
 
 @step
 def note(log, kind, bounce, place, numbers):
-    """Append a row, while there is room; nothing is done where the log is None, which is a type to the compiler.
+    """Append a row unless the log is full. If `log` is None, the compiler removes the body, because None is a
+    type of its own.
 
-    place: instance, triangle and material, or NO_PLACE; numbers: a tuple of float32, `Vec3` and `Color`, see `Event`.
+    `place` is (instance, triangle, material) or NO_PLACE. `numbers` is a tuple of float32, `Vec3` and
+    `Color`: see `Event`.
     """
     if log is not None:
         row = np.int64(log[0, 0]) + 1

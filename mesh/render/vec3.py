@@ -123,9 +123,10 @@ def _is_triple(kind):
 
 
 class _Elementwise(AbstractTemplate):
-    """What comes of an operator between `Vec3`, `Color` and float32."""
+    """Infers the result type of an operator whose operands are `Vec3`, `Color` or float32."""
 
-    # numba asks templates of a named target first: to ask its own ones in vain takes longer than all else of an operator.
+    # numba tries templates with a named target first. Trying its own templates in vain would take longer than
+    # all the other work on an operator.
     metadata = {"target": "cpu"}  # noqa: RUF012 - numba's own name for it
 
     def generic(self, args, kws):  # noqa: ARG002

@@ -20,11 +20,11 @@ F64 = NDArray[np.float64]
 Number = TypeVar("Number", np.float32, np.uint8)
 
 _BRIGHTEST = 1e9
-"""More than any view tells from white."""
+"""Radiance is clamped to this value, which every view already shows as white."""
 _DARKEST = 1e-6
-"""What is darker is not taken to be lit."""
+"""Darker pixels count as unlit."""
 _AT_ONCE = 1 << 15
-"""Pixels; so few stay in a processor's cache."""
+"""The number of pixels in one batch, which is small enough to stay in the processor's cache."""
 
 _REC2020 = (
     (0.6274038959346, 0.3292830383779, 0.0433130656875),
@@ -49,9 +49,9 @@ _AGX_OUT = (
 _AGX_LOWEST, _AGX_HIGHEST = -12.47393, 4.026069
 _AGX_SLOPE, _AGX_POWER = 2.4, 1.5
 _AGX_FIRST, _AGX_LAST, _AGX_STEPS = -13, 5, 256
-"""The curve's table: whole stops that enclose it, and points in each."""
+"""The curve's table: the whole stops that enclose the curve, and the number of points per stop."""
 _AGX_PIVOT = 10.0 / 16.5
-"""Where middle grey stands on the logarithmic axis."""
+"""The position of middle grey on the logarithmic axis."""
 
 
 def to_display(linear: NDArray[np.float32], view: View, exposure: float) -> NDArray[np.uint8]:
@@ -63,7 +63,8 @@ def to_display(linear: NDArray[np.float32], view: View, exposure: float) -> NDAr
 
 
 def strips(picture: NDArray[Number], pixels: int = _AT_ONCE) -> Iterator[NDArray[Number]]:
-    """Rows of a picture (h, w, ...) from top to bottom, views of so many pixels or one row."""
+    """Yield views of an image (h, w, ...) from top to bottom, each of at most `pixels` pixels but at least
+    one row."""
     rows = max(1, pixels // max(picture.shape[1], 1))
     for y in range(0, len(picture), rows):
         yield picture[y : y + rows]
@@ -86,12 +87,13 @@ def display_light(linear: NDArray[np.float32], view: View, exposure: float) -> F
 
 
 def middle_grey(linear: NDArray[np.float32]) -> float | None:
-    """Stops that bring the mean of the lit pixels' logarithms to middle grey; in sixteenths, so that no order of
-    adding up shows. None where nothing is lit."""
+    """Return the exposure in stops that brings the log-average of the lit pixels to middle grey, or None
+    if nothing is lit. It is rounded to sixteenths, so that the order of summation cannot affect it."""
     count = 0
 
     def logarithms() -> Iterator[float]:
-        """A few rows' at a time: those of a large frame would be ten times as large as its picture."""
+        """Work on a few rows at a time, because the logarithms of a large frame would take ten times the
+        memory of its image."""
         nonlocal count
         for part in strips(linear):
             light = np.fmin(np.fmax(part.astype(np.float64), 0.0), _BRIGHTEST)
@@ -109,7 +111,7 @@ def middle_grey(linear: NDArray[np.float32]) -> float | None:
 
 
 def exposed(linear: NDArray[np.float32], exposure: float) -> F64:
-    """Light brightened by `exposure` stops; what is darker than black, or no number, is black."""
+    """Return the light brightened by `exposure` stops. Negative values and NaN become black."""
     return np.minimum(np.fmax(linear.astype(np.float64), 0.0) * _exp2(exposure), _BRIGHTEST)
 
 
@@ -186,7 +188,7 @@ def _exp2s(x: F64) -> F64:
 
 
 def _powers(x: F64, exponent: float) -> F64:
-    """Powers of numbers; 0 of those that are not positive."""
+    """Return `x ** exponent` for each element, or 0 for elements that are not positive."""
     positive = x > 0.0
     return np.where(positive, _exp2s(exponent * _log2(np.where(positive, x, 1.0))), 0.0)
 

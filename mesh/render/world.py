@@ -23,9 +23,10 @@ F32 = NDArray[np.float32]
 
 
 class Shade(NamedTuple):
-    """What shadow rays meet: fully opaque instances, and the others (their numbers in the scene in sheer_ids).
+    """The geometry that shadow rays are tested against. `solid` has the fully opaque instances, and `sheer`
+    the rest, whose indices in the scene are in `sheer_ids`.
 
-    Where has_sheer is 0, `sheer` is not looked at.
+    If `has_sheer` is 0, `sheer` is ignored.
     """
 
     solid: Accel
@@ -35,8 +36,9 @@ class Shade(NamedTuple):
 
 
 class Tables(NamedTuple):
-    """camera: its record; pixel_filter: inverse distribution; albedo: of the lobes; hashes: what stands for the
-    names of objects and materials in mattes, by their ids."""
+    """The lookup tables of a render. `camera` is the camera's record, `pixel_filter` the filter's inverse
+    distribution, and `albedo` the albedo of the lobes. `hashes` holds the Cryptomatte hashes of objects
+    and materials, by ID."""
 
     camera: F32
     pixel_filter: F32
