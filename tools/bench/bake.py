@@ -23,7 +23,7 @@ from tools.harness.processes import NodeProcess
 from tools.harness.system_blender import blender_mesh, set_up
 
 RENDER_SECONDS = float(os.environ.get("MESH_BENCH_RENDER_SECONDS", "26"))
-"""Of all frames on one thread."""
+"""The time to render all frames on one thread."""
 _TARGET = 0.65
 _DRIVER = Path(__file__).parent / "drivers" / "cloth_shot.py"
 

@@ -144,8 +144,11 @@ def _in_chunks(scene: Path, output: Path) -> None:
 
 
 def _make_still(folder: Path, work: float) -> tuple[Path, int]:
-    """And its samples. `work` is in samples at 640x360. The still has about twice these sides, and a power of two of samples, or
-    it is not cut."""
+    """Create a still, and return its path and its sample count. `work` is measured in samples at 640x360.
+
+    The still has about twice that width and height. Its sample count is a power of two, because it would not
+    be split otherwise.
+    """
     samples = 1 << max(0, round(math.log2(work / 4)))
     percent = round(100 * math.sqrt(work / samples))
     return make_scene(folder / "still.blend", samples, percent, denoised=True), samples
@@ -226,7 +229,8 @@ def frame_times(scene: Path, samples: int = 0) -> tuple[float, ...]:
 
 
 def _timed_on_both_cores(scene: Path) -> list[tuple[float, ...]]:
-    """By two Blenders at once, as those of the nodes run: a core may be faster while the other one rests."""
+    """Time the frames in two Blenders at once, as the nodes run them. A core may be faster while the other
+    one is idle."""
     with ThreadPoolExecutor(len(_NODES)) as workers:
         return list(workers.map(frame_times, [scene] * len(_NODES)))
 
@@ -236,7 +240,7 @@ def blender_command(*arguments: object) -> tuple[str, ...]:
 
 
 def run_blender(*arguments: object, threads: int = 0) -> None:
-    """With `threads` it is kept to so many as a node's Blender is, in its denoiser too."""
+    """Run Blender. `threads` limits it in the same way as a node's Blender, including its denoiser."""
     command = blender_command(*arguments)
     subprocess.run(command, env={**os.environ, THREADS: str(threads)}, check=True, capture_output=True)
 

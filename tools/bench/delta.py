@@ -1,9 +1,13 @@
-"""What crosses the network when an edited scene is submitted again, beside rsync and restic on the same files.
+"""Measures the network traffic when an edited scene is submitted again, against rsync and restic on the same
+files.
 
-A GLB of 89 MB is on both sides; one object in it is moved, added or recoloured, and the scene is brought to the other side.
-Then a .blend of 60 MB, in which one object is moved: in the same session of Blender, and after it was opened anew. Ours
-counts every message both ways as the codec writes it, the scene's table included; rsync (with -z) reports its own bytes
-both ways; restic's repository grows. It sets up the Blender that tests of the system use, where that is not there yet.
+Both sides have an 89 MB GLB. One object in it is moved, added or recoloured, and the scene is sent to the
+other side. The second scene is a 60 MB .blend in which one object is moved, once in the same Blender session
+and once after reopening the file.
+
+For mesh, every encoded message in both directions counts, including the scene's table. rsync (with -z)
+reports its own bytes in both directions. For restic, the growth of the repository counts. The benchmark
+installs the Blender of the system tests if it is missing.
 """
 
 from __future__ import annotations
@@ -180,7 +184,7 @@ def _serve(store: BlockStore, request: BlockRequest) -> Iterator[Message]:
 
 
 def _rsync_bytes(folder: Path, before: Path, after: Path) -> int:
-    """What it says it sent and received."""
+    """Return the bytes that rsync reports as sent and received when it updates `before` to `after`."""
     folder.mkdir()
     try:
         target = folder / after.name
@@ -194,7 +198,7 @@ def _rsync_bytes(folder: Path, before: Path, after: Path) -> int:
 
 
 def _restic_bytes(folder: Path, before: Path, after: Path) -> int:
-    """What its repository, which has `before`, grows by."""
+    """Return the bytes by which a restic repository that holds `before` grows when `after` is backed up."""
     folder.mkdir()
     repository, scene = folder / "repository", folder / "scene"
 

@@ -1,9 +1,12 @@
-"""One node has a scene that eight others want, behind links of 25 to 50 Mbit/s: when does the last one have it?
+"""Measures how long eight nodes take to fetch a scene from one node, over links of 25 to 50 Mbit/s.
 
-Real nodes on machines of their own (`tools/harness/namespaces.py`), to which a job is submitted; beside libtorrent on the same machines
-in the same run, and beside the least time that the links allow: F/B * (1 + floor(log2 N) / M) for F bytes in M blocks, N nodes and
-the slowest link B. Once as it is, once with one node killed half-way, and once with one whose link has a tenth of its rate; in the
-latter two the others count. Needs root. MESH_BENCH_FANOUT_MB makes the scene smaller.
+A job is submitted to real nodes, each in its own network namespace (`tools/harness/namespaces.py`). The time
+is compared with libtorrent on the same machines in the same run, and with the minimum that the links allow:
+F/B * (1 + floor(log2 N) / M) for F bytes in M blocks, N nodes and the slowest link B.
+
+There are three cases: undisturbed, with one node killed halfway, and with one node's link at a tenth of its
+rate. In the last two, only the other nodes are timed. Needs root. MESH_BENCH_FANOUT_MB makes the scene
+smaller.
 """
 
 from __future__ import annotations
@@ -37,7 +40,7 @@ _BLOCK = 256 << 10
 _SOURCE = "source"
 _OTHERS = tuple(f"node{number}" for number in range(1, NODES + 1))
 _ODD = _OTHERS[3]
-"""The one that is killed, or slow."""
+"""The node that is killed or slowed down."""
 _PATIENCE = 120.0
 _LOOK_SECONDS = 0.1
 
@@ -88,10 +91,11 @@ def run() -> list[Case]:
 
 
 def _ours(trial: Trial, network: Network, folder: Path, scene: Path, half: float) -> float:
-    """Seconds from when the job is known to its submitter until the last one has the scene. Raises NeverCame."""
+    """Return the seconds from when the submitter knows the job until the last node has the scene. Raises
+    NeverCame."""
     folder.mkdir(parents=True)
     with NetnsMesh(folder, network, (_SOURCE, *_OTHERS), _PATIENCE) as mesh:
-        # Paused, for nobody fetches the scene of a job that is done.
+        # The job is paused, because no node fetches the scene of a finished job.
         prepared = prepare(
             JobWish(Sleep(), Wish(scene, Options(), (1,), (64, 64)), terms=JobTerms(paused=True))
         )

@@ -21,7 +21,7 @@ from tools.sim.farm import Farm, farm, manifest
 from tools.sim.farm_shares import capped, shares
 
 SIZES = {(100, 20): 97.0, (1000, 10): 90.0, (1200, 5): 0.0, (10_000, 4): 70.0}
-"""(nodes, frames for each): the part of the ideal that is asked for, in percent; 0 where none is."""
+"""Maps (nodes, frames per node) to the target, as a percentage of the ideal. 0 means no target."""
 UNEVEN = (1000, 10, 4)
 """(nodes, frames for each, how much slower every other node is)."""
 _BUCKETS = 64
@@ -36,7 +36,7 @@ class Figures:
     asked: int
     """Requests for work."""
     granted: int
-    """Those that brought some."""
+    """The requests that were granted work."""
     steal_seconds: float
     """Mean, as the thieves measured it."""
 

@@ -1,22 +1,23 @@
-"""Path tracing beside Mitsuba 3 and Cycles in the same run: samples a second, error at equal time, and memory.
+"""Compares path tracing with Mitsuba 3 and Cycles in the same run: samples per second, error at equal time,
+and memory.
 
-Two scenes, 512 x 512, depth 8, two threads, no clamping, each renderer against its own reference picture. What
-decides is inverse efficiency, error times time: a renderer with twice the error per sample and twice the speed is
-the same renderer. Errors are relative (divided by the squared reference plus a little), so that the few pixels that
-see the sun do not stand for the whole picture; and the worst pixel in a thousand is left out for every renderer
-alike, since one firefly can outweigh all others and a figure that depends on it says nothing the next time. Cycles
-filters as we do; Mitsuba's box keeps a sample in its pixel.
+It renders two scenes at 512 x 512, with depth 8, two threads and no clamping. Each renderer is compared with
+its own reference image. The deciding figure is inverse efficiency, error times time: twice the error per
+sample at twice the speed is equally good. Errors are relative (divided by the squared reference plus a small
+constant), so that the few pixels that see the sun do not dominate. For every renderer the worst pixel in a
+thousand is excluded, because one firefly can outweigh all other pixels and make the figure unrepeatable.
+Cycles uses the same pixel filter as we do. Mitsuba's box filter keeps a sample within its pixel.
 
-A reference is the mean of two independent halves. How much they differ says how wrong it is itself, and that is
-taken off: so the error found is the one against the limit, and a reference needs only a few times the samples of the
-test. References are kept in the temporary folder, by all that they depend on; the first run takes some five
-minutes on two idle cores, later ones about half.
+A reference is the mean of two independent halves. Their difference estimates the reference's own error, which
+is subtracted. So the result is the error against the converged image, and a reference needs only a few times
+the samples of the test. References are cached in the temporary folder, keyed by everything that they depend
+on. The first run takes about five minutes on two idle cores, and later runs about half of that.
 
-Memory is the peak of a whole process that renders a scene of 1.5 million triangles, per million; beside ours stands
-that of Mitsuba plus that of Embree alone with the same triangles.
+Memory is the peak of a whole process that renders a scene of 1.5 million triangles, per million triangles.
+Ours is compared with Mitsuba's plus that of Embree alone with the same triangles.
 
-The peers' interpreters are this one, or those that MESH_BENCH_MITSUBA and MESH_BENCH_BPY name; Mitsuba's
-LLVM variant finds its library through DRJIT_LIBLLVM_PATH.
+The peers run in this interpreter, or in those that MESH_BENCH_MITSUBA and MESH_BENCH_BPY name. Mitsuba's LLVM
+variant finds its library through DRJIT_LIBLLVM_PATH.
 """
 
 from __future__ import annotations
@@ -48,18 +49,18 @@ THREADS = 2
 HALF = 2
 """Samples of half a reference, as a multiple of the test's."""
 _DARK = 0.01
-"""What keeps relative errors finite in the dark, squared radiance."""
+"""A squared radiance that is added to the denominator, to keep relative errors finite in dark pixels."""
 _COUNTED = 0.999
 """The share of pixels, best first, whose error counts."""
 _BUSY = 0.9
-"""Who gets less than this of the processor time it could have used was disturbed."""
+"""A run that gets less than this share of the available processor time is reported as disturbed."""
 Picture = NDArray[np.float32]
 
 
 @dataclass(frozen=True, slots=True)
 class Renderer:
-    """Who renders: a script, the variant it is asked for, the variable that names its interpreter, whose
-    references it shares, and how many times its efficiency we want to be."""
+    """A renderer to measure: its script, the variant to request, the environment variable that names its
+    interpreter, the family whose references it shares, and the target ratio of our efficiency to its own."""
 
     name: str
     script: str
@@ -199,13 +200,14 @@ def relative_error(image: Picture, first: Picture, second: Picture) -> float:
 
 
 def _kept(renderer: Renderer, scene: PathScene, here: Path) -> Path:
-    """Where references of this renderer and scene are kept, named by all that their pixels depend on."""
+    """Return the cache folder for the reference images of this renderer and scene. Its name is a hash of
+    everything that their pixels depend on."""
     digest = hashlib.sha256()
     for array in sorted((here / "arrays").glob("*.npy")):
         digest.update(array.name.encode())
         digest.update(array.read_bytes())
     said = json.loads((here / "arrays" / "scene.json").read_text())
-    # Where the image lies does not matter, and what it holds comes next.
+    # The environment image's path does not matter. Its content is hashed below.
     digest.update(json.dumps(said | {"environment": ""}).encode())
     if scene.environment:
         digest.update((scene.folder / scene.environment).read_bytes())
@@ -224,7 +226,7 @@ def _interpreter(renderer: Renderer) -> str:
 def run_renderer(
     renderer: Renderer, here: Path, width: int, samples: int, half: int
 ) -> tuple[dict[str, float], Path]:
-    """What the renderer's script says, and the folder of its pictures."""
+    """Run the renderer's script, and return the figures that it prints and the folder of its images."""
     output = here / renderer.name.replace(" ", "-")
     script = Path(__file__).parent / renderer.script
     numbers = [str(n) for n in (width, samples, half, DEPTH, THREADS)]

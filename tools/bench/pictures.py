@@ -1,10 +1,13 @@
-"""Our pictures beside Mitsuba's and Cycles': by how much they differ where the material models are the same.
+"""Measures how much our images differ from those of Mitsuba and Cycles, for materials that have the same
+model in each.
 
-Every renderer gets the same triangles, textures, lamps and camera (tools/scenes/pictures.py). Light is compared
-twice: over the whole picture, and as the mean of what differs tile by tile, which an error that cancels out
-elsewhere does not hide. Tiles, since pixel filters differ; and a tile's difference holds what noise is left.
-The target of both is 1 %. MESH_BENCH_KEEP names a folder in which scenes and pictures are kept, MESH_BENCH_ONLY a
-part of the names of the scenes wanted.
+Every renderer gets the same triangles, textures, lamps and camera (tools/scenes/pictures.py). The light is
+compared twice: over the whole image, and as the mean difference per tile, which also reveals errors that
+cancel out overall. Tiles are used instead of pixels because the pixel filters differ. A tile's difference
+includes the remaining noise.
+
+The target for both is 1 %. MESH_BENCH_KEEP names a folder in which to keep scenes and images. MESH_BENCH_ONLY
+selects scenes by a part of their name.
 """
 
 from __future__ import annotations
@@ -56,7 +59,7 @@ def _compare(scene: PathScene) -> list[Case]:
         except NotInstalled:
             print(f"{peer.name} is not installed; left out")
             continue
-        # Of ours, since a peer's picture may be black.
+        # The differences are relative to our image, because a peer's may be black.
         whole = abs(float(ours.mean() - theirs.mean())) / float(ours.mean())
         tiles = float(np.abs(_tiled(ours) - _tiled(theirs)).mean()) / float(ours.mean())
         for what, found in (("whole", whole), ("by tiles", tiles)):

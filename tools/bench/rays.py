@@ -1,9 +1,9 @@
 """`bench rays`: our ray queries and tree builds against Embree's single-ray calls, on one thread.
 
-The same rays for both, both called from a compiled loop that writes what was hit. Rounds of ours and
-theirs alternate, in processor time, and the best of each counts: a neighbour's load hurts neither more. All of that
-happens in several processes, of which the median is told, since where the stack and all else of a process happens to
-lie changes how fast it is.
+Both get the same rays, and are called from a compiled loop that records the hits. Their rounds alternate and
+are measured in processor time, and the best round of each counts, so other load on the machine affects both
+equally. This is repeated in several processes and the median is reported, because a process's memory layout
+affects its speed.
 """
 
 from __future__ import annotations
@@ -219,7 +219,7 @@ def run() -> list[Case]:
 
 
 def _median(cases: Sequence[Case]) -> Case:
-    """Of one case as several processes measured it."""
+    """Return the median of one case's measurements from several processes."""
     ours, theirs, ratio = (
         statistics.median(figures)
         for figures in zip(*((c.ours, c.theirs, c.ratio) for c in cases), strict=True)

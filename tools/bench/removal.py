@@ -51,7 +51,8 @@ def _stolen(node: NodeProcess, folder: Path) -> Identity:
 
 
 def _address(node: NodeProcess) -> Address:
-    """Of a node that knows that the lost one has left: else it would close that one's connections for this."""
+    """Return the node's address, once it knows that the machine to be removed has left. Otherwise that
+    departure, and not the removal, would make it close the machine's connections."""
     with node.connect() as client:
         status = client.status()
         while any(one.name == _OUT and one.state is NodeState.ALIVE for one in status.nodes):
@@ -61,7 +62,7 @@ def _address(node: NodeProcess) -> Address:
 
 
 async def _cut_off(thief: Identity, others: list[Address], admin: NodeProcess) -> float:
-    """Seconds from the removal to when nobody listens to `thief` any more."""
+    """Return the seconds from the removal until no node accepts `thief` any more."""
     with trio.fail_after(_PATIENCE):
         async with trio.open_nursery() as nursery:
             for address in others:
@@ -78,7 +79,7 @@ async def _cut_off(thief: Identity, others: list[Address], admin: NodeProcess) -
 async def _hold_on(
     thief: Identity, address: Address, task_status: trio.TaskStatus[None] = trio.TASK_STATUS_IGNORED
 ) -> None:
-    """Connects again and again, until it is told to stay out."""
+    """Reconnect repeatedly until the node refuses this identity."""
     context = thief.client_context()
     context.set_alpn_protocols([ConnectionKind.CONTROL.protocol])
     while True:

@@ -38,7 +38,7 @@ def cost(case: str, ours: float, theirs: float, peer: str, unit: str) -> Case:
 
 
 def worst_ratio(cases: Sequence[Case]) -> float:
-    """The least ratio: the benchmark as a whole is met where this is at least 1."""
+    """Return the smallest ratio. The benchmark meets its target if this is at least 1."""
     return min((case.ratio for case in cases), default=float("inf"))
 
 

@@ -60,7 +60,7 @@ class Ours:
     throughput: float
     """Empty units a second."""
     cpu_ms: float
-    """Of both node processes, renderers not counted, for each empty unit."""
+    """The processor time of both node processes for each empty unit, excluding the renderers."""
     killed: float
     """Makespan where one of the two workers is killed at half time."""
     mixed: float
@@ -69,7 +69,7 @@ class Ours:
     """Median, from asking to being granted."""
     rtt_ms: float
     cancelled: float
-    """From cancelling a job at one node until both have nothing to render."""
+    """The time from cancelling a job on one node until neither node has anything to render."""
 
 
 def run() -> list[Case]:
@@ -146,7 +146,7 @@ def _scene(client: Client, folder: Path) -> SceneFile:
 
 
 def _cpu_seconds(nodes: Iterable[NodeProcess]) -> float:
-    """Of the node processes themselves, without the renderers that they started."""
+    """Return the processor time of the node processes, excluding the renderers that they started."""
     times = [psutil.Process(node.process.pid).cpu_times() for node in nodes]
     return sum(one.user + one.system for one in times)
 
@@ -155,14 +155,15 @@ def _cpu_seconds(nodes: Iterable[NodeProcess]) -> float:
 class Work:
     frames: int
     milliseconds: int
-    """Of a frame."""
+    """The time that one frame takes."""
     buckets: int = 1
     chunk: int = 0
-    """Frames that are handed over at once, at most; 0 for as many as suits."""
+    """The maximum number of frames that are handed over at once. With 0, the scheduler decides."""
 
 
 def _cancel_job(client: Client, other: Client, file: SceneFile) -> float:
-    """Seconds from cancelling a job of long units here until neither node has anything to render, as each says."""
+    """Return the seconds from cancelling a job with long units until both nodes report that they have
+    nothing to render."""
     job = client.submit(_request(file, Work(2 * WORKERS, CANCEL_MILLISECONDS))).job.hex()
     while not all(map(_at_work, (client, other))):
         time.sleep(LOOK_SECONDS)

@@ -1,15 +1,17 @@
 """Three sites of 1, 4 and 8 nodes, each behind its own router, with 100 Mbit/s and 40 ms between them.
 
-A scene is submitted at one of them and rendered by all, with the engine that sleeps: how much of it enters each site, how soon a
-far site is at work, and how near the whole comes to the ideal. Then a scene goes from one closed site to another through a relay,
-beside iperf3 over the same line, and once more while that relay is killed. Needs root, and Debian's nftables and iperf3.
+A scene is submitted at one site and rendered by all, with the sleep engine. The benchmark measures how many
+of its bytes enter each site, how soon a remote site starts work, and how close the total time is to the
+ideal. Then a scene is sent through a relay between two sites that accept no connections, compared with iperf3
+over the same line, and once more while that relay is killed. Needs root, and Debian's nftables and iperf3.
 
-Thirteen machines are played by one here, and it is the links that are to be measured. So the nodes have their folders in memory,
-do not interrupt each other (SCHED_BATCH), and have had a job of half the size before, for which they have loaded their engine and dialled
-each other. As root they get BBR (`mesh/net/transport/tuning.py`); iperf3 has CUBIC.
-MESH_BENCH_FRAME_SECONDS sets how long a frame takes.
+One machine simulates all thirteen, and only the links should be measured. So the nodes keep their folders in
+memory and do not preempt each other (SCHED_BATCH). They also run a job of half the size first, which loads
+their engine and connects them. As root they get BBR (`mesh/net/transport/tuning.py`), while iperf3 uses
+CUBIC. MESH_BENCH_FRAME_SECONDS sets how long a frame takes.
 
-`--case` selects cases. Those with two machines on uneven links are in `_uneven_links.py`, and take less than a minute each.
+`--case` selects cases. Those with two machines on uneven links are in `_uneven_links.py`, and take less than
+a minute each.
 """
 
 from __future__ import annotations
@@ -40,9 +42,9 @@ from tools.sites.network import Inbound, Site, Sites
 from tools.sites.nodes import joined, unseen
 
 RATE, RTT, LONG_RTT = 100, 0.04, 0.2
-"""Mbit/s; seconds there and back."""
+"""The rate in Mbit/s, and two round-trip times in seconds."""
 SITES = (Site("paris", 8, Inbound.FORWARDED, f"{2 * RATE}mbit"), Site("berlin", 4), Site("home", 1))
-"""The line of Paris, where the scene is, carries both links to the others."""
+"""Paris has the scene. Its line has twice the rate, because it carries the links to both other sites."""
 NODES = sum(site.nodes for site in SITES)
 SCENE = 16_000_000
 FRAMES, FRAME_SECONDS = 240, float(os.environ.get("MESH_BENCH_FRAME_SECONDS", "2"))
@@ -108,13 +110,14 @@ def _farm(folder: Path) -> list[Case]:
 
 
 def _first_bucket(steps: Sequence[Step]) -> float:
-    """When it was begun. What begins before anybody has the scene is of the job before."""
+    """Return when the first bucket was started. Work that starts before any node has the scene belongs to
+    the previous job."""
     has_scene = min(step.at for step in steps if step.what is What.HAS_SCENE)
     return min(step.at for step in steps if step.what is What.STARTED and step.at >= has_scene)
 
 
 def _steps(folder: Path, machines: str) -> list[Step]:
-    """What the nodes that match this pattern have written down."""
+    """Return the steps that were recorded by the nodes whose names match the glob `machines`."""
     files = folder.glob(f"{machines}/{witness.FILE}")
     return [step for file in files for step in witness.read(machines, file.read_bytes().splitlines())]
 
@@ -154,13 +157,13 @@ def _has_spare_relay(client: Client) -> bool:
 
 
 def _counter(sites: Sites, site: str) -> Callable[[], int]:
-    """Tells the bytes that have entered a site from now on."""
+    """Return a function that gives the bytes that a site has received since this call."""
     before = sites.received(site)
     return lambda: sites.received(site) - before
 
 
 def _megabits(came: Callable[[], int]) -> float:
-    """Of a stream, a second, once it is up to speed."""
+    """Return a stream's rate in Mbit/s, measured after it has reached full speed."""
     began, first = _when(lambda: came() > 0.25 * STREAM), came()
     ended, last = _when(lambda: came() > 0.95 * STREAM), came()
     return 8e-6 * (last - first) / (ended - began)
@@ -172,7 +175,7 @@ def _iperf(sites: Sites) -> float:
     give = [*sites.within("far/home/1"), "iperf3", "--client", sites.outside("paris/1"), *port]
     with subprocess.Popen(take, stdout=subprocess.PIPE) as server:
         assert server.stdout is not None
-        server.stdout.readline()  # it listens
+        server.stdout.readline()  # wait until it listens
         came = _counter(sites, "paris")
         with subprocess.Popen([*give, "--bytes", str(STREAM * 5 // 4)], stdout=subprocess.DEVNULL):
             return _megabits(came)
@@ -210,7 +213,7 @@ def _done(client: Client, job: str) -> float:
 
 
 def _when(true: Callable[[], bool]) -> float:
-    """By `perf_counter`."""
+    """Wait until `true()` holds, and return that time by `perf_counter`."""
     deadline = time.monotonic() + PATIENCE
     while not true():
         if time.monotonic() > deadline:

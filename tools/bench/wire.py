@@ -37,7 +37,8 @@ from tools.harness.office import Office
 BLOCKS = 256
 ROUNDS = 3
 ROUND_TRIPS, RALLIES = 300, 30
-"""In one rally, and how many of those there are: the shorter they are, the more alike is the machine in two that follow each other."""
+"""The round trips in one rally, and the number of rallies. The shorter a rally is, the less the machine's
+load differs between consecutive ones."""
 TARGET_MB = 250.0
 """Megabytes a second, node to node."""
 
@@ -99,7 +100,7 @@ class _Rally:
 
 @dataclass
 class _Nodes:
-    """Two nodes that know each other, and what is waited for."""
+    """Two nodes that know each other, and the channels on which the benchmark waits."""
 
     ann: Identity
     bob: Identity
@@ -112,7 +113,8 @@ class _Nodes:
     rally: _Rally
 
     async def throughput(self) -> float:
-        """Of blocks that go to the node that dialled, as they do to whoever asks for some."""
+        """Measure the throughput of blocks towards the node that dialled, which is the direction in which
+        requested blocks travel."""
         block = BlockData(Digest(b"d" * 32), BlockForm.PLAIN, b"\x5a" * BLOCK_DATA_MAX)
         self.ask()
         await self.asked.receive()
@@ -128,7 +130,7 @@ class _Nodes:
             await self.links.send_when_room(self.to, block)
 
     async def round_trip(self) -> float:
-        """In microseconds."""
+        """Return the round-trip time in microseconds."""
         started = time.perf_counter()
         await self.rally.play()
         return (time.perf_counter() - started) / ROUND_TRIPS * 1e6
@@ -224,7 +226,7 @@ async def _raw_throughput(nodes: _Nodes) -> float:
 
 
 async def _default_throughput(nodes: _Nodes) -> float:
-    """From the answering to the dialling end, like ours: that direction is not masked."""
+    """Measure from the server to the client, as in our own case. Frames in that direction are not masked."""
     block = b"\x5a" * BLOCK_DATA_MAX
 
     async def send(stream: TlsStream) -> None:

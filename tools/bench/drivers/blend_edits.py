@@ -1,7 +1,8 @@
-"""Run by Blender's Python: writes a scene of 60 MB as an artist saves it, and after one object was moved.
+"""Run by Blender's Python: writes a 60 MB scene as an artist would save it, before and after one object is
+moved.
 
-`python blend_edits.py FOLDER make` writes before.blend, and session.blend after the edit in the same session;
-`python blend_edits.py FOLDER open` opens before.blend anew and writes anew.blend after it.
+`python blend_edits.py FOLDER make` writes before.blend, and then session.blend after the edit in the same
+session. `python blend_edits.py FOLDER open` reopens before.blend, and writes anew.blend after the edit.
 """
 
 import shutil

@@ -21,10 +21,10 @@ session = import_module("render_mesh.session").session
 bpy.context.scene.render_mesh.wait = False  # without a window the button would not return before the end
 with open(times, "w") as said:
     for press, name in enumerate(moved, 1):
-        bpy.data.objects[name].location.z += 0.001  # so little that the picture costs the same
+        bpy.data.objects[name].location.z += 0.001  # too small to change the render time
         bpy.context.view_layer.update()
         began = time.monotonic()
-        if not bpy.data.is_dirty:  # as it is after what people do
+        if not bpy.data.is_dirty:  # a real edit would leave the file dirty
             bpy.ops.wm.save_mainfile()
         bpy.ops.render_mesh.frame()
         sending = session.sent[0]

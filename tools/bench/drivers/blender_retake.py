@@ -70,7 +70,7 @@ def main(file: str, version: str, frames: str, samples: str, renderer: str) -> N
     scene = bpy.context.scene
     scene.render.engine, scene.frame_end = "CYCLES", int(frames)
     scene.render.resolution_x, scene.render.resolution_y = 640, 360
-    scene.render.use_persistent_data = True  # as nodes have it
+    scene.render.use_persistent_data = True  # the setting that nodes use
     scene.cycles.samples, scene.cycles.use_adaptive_sampling = int(samples), False
     scene.cycles.denoising_prefilter = "FAST"
     if renderer == "eevee":  # without a graphics card, it would take hours otherwise

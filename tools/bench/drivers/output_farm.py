@@ -16,7 +16,7 @@ import psutil
 from tools.harness.processes import LOOPBACK, NodeProcess, start_node, wait_for_members
 
 STALL_SECONDS = 90.0
-"""A job that writes no frame for so long has stopped."""
+"""A job that writes no frame for this many seconds counts as stalled."""
 _POLL_SECONDS = 0.2
 _TEMPLATE = '[engines.command.data]\nrun = ["sh", "{scene}", "{output}"]\noutput = ".bin"\n'
 JOB = {"engine": "command", "template": "data", "resolution": "96x54"}
@@ -93,7 +93,8 @@ class OutputFarm:
         return time.clock_gettime(_processor_clock(self.nodes[name].process.pid))
 
     def helper_seconds(self, name: str) -> float:
-        """That of its renderer and writer processes, without the render commands.
+        """Return the processor time of the node's renderer and writer processes, excluding the render
+        commands.
 
         A process that has ended counts with the time that it had at the last call.
         """

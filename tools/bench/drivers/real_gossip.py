@@ -30,15 +30,15 @@ class Figures:
     """Medians, in seconds, and the cost of one idle process."""
 
     joined: float
-    """From starting a process until everyone had heard of it."""
+    """The time from starting a process until every member knew of it."""
     spread: float
-    """From the first member that a newcomer knew until everyone knew the newcomer."""
+    """The time from a new node's first contact with a member until every member knew of the new node."""
     killed: float
     """From kill -9 until every survivor had declared it dead."""
     cpu: float
     """Share of a core."""
     memory_mb: float
-    """Not shared with others (USS)."""
+    """The memory that is not shared with other processes (USS)."""
 
 
 def ours(folder: Path) -> Figures:
@@ -136,7 +136,7 @@ def serf(folder: Path, first_port: int = 17946) -> Figures:
 def _idle_cost(pids: Sequence[int]) -> tuple[float, float]:
     """Share of a core and unshared megabytes of one process, on average."""
     processes = [psutil.Process(pid) for pid in pids]
-    time.sleep(5.0)  # what joining still costs is not idling
+    time.sleep(5.0)  # let the work of joining finish before measuring
     before = [sum(process.cpu_times()[:2]) for process in processes]
     time.sleep(IDLE_SECONDS)
     after = [sum(process.cpu_times()[:2]) for process in processes]

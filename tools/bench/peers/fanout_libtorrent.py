@@ -1,8 +1,8 @@
-"""libtorrent doing what tools/bench/fanout.py measures, on one machine: begins when it is given a line, and prints the time of day
-at which it has the file.
+"""Runs one libtorrent peer for the benchmark in tools/bench/fanout.py. It starts when it reads a line, and
+prints the time of day at which it has the file.
 
-Everybody knows everybody's address, as a tracker would tell; all else is as libtorrent has it by default. It goes on serving
-until its input ends.
+Every peer knows all addresses, as if from a tracker. All other settings are libtorrent's defaults. It
+continues to seed until its input ends.
 """
 
 from __future__ import annotations

@@ -70,7 +70,8 @@ def bend_normal(said: dict[str, Any], tree: Any, shader: Any, images: list[Any])
 
 
 def is_front(tree: Any) -> Any:
-    """1 on the front of a surface, else 0: glTF's lamps shine on their front only."""
+    """Return a socket that is 1 on the front of a surface and 0 on the back, because glTF's emitters light
+    only their front."""
     geometry = tree.nodes.new("ShaderNodeNewGeometry")
     front = tree.nodes.new("ShaderNodeMath")
     front.operation = "SUBTRACT"
@@ -80,7 +81,8 @@ def is_front(tree: Any) -> Any:
 
 
 def set_model(said: dict[str, Any], tree: Any, principled: Any, images: list[Any]) -> None:
-    """Where ours is one plain lobe, the same lobe: Lambert's, or a GGX mirror or glass that loses no light."""
+    """Build the Cycles equivalent of one of our single-lobe materials: Lambertian, or an energy-preserving
+    GGX mirror or glass."""
     kind = {
         "matte": "ShaderNodeBsdfDiffuse",
         "mirror": "ShaderNodeBsdfAnisotropic",

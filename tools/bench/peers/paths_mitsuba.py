@@ -133,7 +133,7 @@ def load(folder: Path, scratch: Path, width: int, depth: int) -> Any:
         image = np.array(
             mi.Bitmap(said["environment"]).convert(mi.Bitmap.PixelFormat.RGB, mi.Struct.Type.Float32)
         )
-        # Its map's middle looks along +z, ours along +x.
+        # The centre of Mitsuba's environment map faces +z, and the centre of ours faces +x.
         image = np.ascontiguousarray(np.roll(image, -image.shape[1] // 4, axis=1))
         scene["environment"] = {"type": "envmap", "bitmap": mi.Bitmap(image)}
     for number, lamp in enumerate(said["lamps"]):

@@ -1,7 +1,7 @@
-"""HashiCorp serf agents as processes on loopback: the peer of our real nodes in `bench gossip`.
+"""Runs HashiCorp serf agents as processes on loopback, for comparison with our real nodes in `bench gossip`.
 
-Every agent calls a small script for each change of membership, which notes the time in a file of its own; so times
-do not depend on how often anybody looks. The profile is serf's default, `lan`, with which ours is compared.
+On each membership change, every agent calls a small script that records the time in the agent's own file. So
+the times do not depend on a polling interval. The agents use serf's default profile, `lan`.
 """
 
 from __future__ import annotations
@@ -69,7 +69,8 @@ def start_agent(folder: Path, number: int, first_port: int) -> Agent:
 
 
 def wait_told(agents: list[Agent], event: str, name: str, seconds: float) -> float:
-    """When the last of `agents` heard of it, in Unix seconds. Raises RuntimeError after `seconds`."""
+    """Wait until all `agents` have seen the event, and return the latest time in Unix seconds. Raises
+    RuntimeError after `seconds`."""
     deadline = time.monotonic() + seconds
     while time.monotonic() < deadline:
         times = [agent.told_at(event, name) for agent in agents]
