@@ -1,5 +1,5 @@
-"""Decides how many units of a job a machine renders at once. It is one, except for a job with several
-frames on a machine with several graphics cards."""
+"""Chooses the devices on which a machine renders separate units of a job at once. The machine counts as one
+device, unless it has several graphics cards and the job has several frames."""
 
 from __future__ import annotations
 

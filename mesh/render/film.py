@@ -112,7 +112,7 @@ def _may_stop(samples):
 
 @step
 def average_and_variance(spread, samples, blocks):
-    """Return a pixel's mean luminance so far, and an upper bound on its variance.
+    """Return a pixel's mean luminance so far, and an upper confidence bound on the variance of that mean.
 
     A few blocks may agree by chance, and a pixel that stopped whenever its error looked small would stop
     exactly when the error is underestimated. So two upper bounds are computed, and the smaller is used. The

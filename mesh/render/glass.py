@@ -33,8 +33,8 @@ _MOST_TERMS = 512
 """Enough terms for a view half a degree above rough glass with an index close to 1, which loses 98 % of
 the light."""
 _ENOUGH = f32(1e-3)
-"""The series ends when the product of the losses is below this. The omitted terms then total less than 0.1
-% of the sum."""
+"""The series ends when the product of the losses is below this. The omitted terms then total less than
+0.1 % of the sum."""
 
 
 @step
@@ -45,8 +45,8 @@ def is_tabled(anisotropy, ior):
 
 @step
 def glass_recovered(o, length, ax, ay, eta, seed):
-    """Return an estimate of 1 / E for the view that `got_away` describes. `seed` (uint32) is its only
-    source of randomness."""
+    """Return a random estimate whose mean is 1 / E, for the view that `got_away` describes. `seed` (uint32)
+    is its only source of randomness."""
     total = ONE
     lost = ONE
     for _ in range(_MOST_TERMS):
@@ -61,7 +61,7 @@ def glass_recovered(o, length, ax, ay, eta, seed):
 
 @step
 def got_away(o, length, ax, ay, eta, u, v):
-    """Return the fraction of the light that the visible microfacet (u, v) reflects and refracts which no
+    """The visible microfacet (u, v) reflects and refracts light. Return the fraction of that light that no
     other microfacet blocks. `o` is the unit view direction, and `length` is its length after stretching."""
     h = sample_visible(o, ax, ay, u, v)
     oh = dot(o, h)

@@ -60,8 +60,8 @@ def _closer(builder, cosines, sines, by_cosines, by_sines):
 
 
 def _importances(builder, nodes, node, place, both_sides):
-    """Return the importances of the eight children. A child whose sphere contains or touches the point is
-    treated as if the point were on its rim."""
+    """Return the importances of the eight children. A child whose sphere contains or touches the point gets
+    its power divided by its squared radius, whichever way it faces."""
     mul, sub = builder.fmul, builder.fsub
     base, start = floats(builder, nodes), builder.mul(node, index(NODE_FLOATS))
 
@@ -85,8 +85,8 @@ def _importances(builder, nodes, node, place, both_sides):
     def sine_of(cosine):
         return _root(builder, sub(_all(1.0), mul(cosine, cosine)))
 
-    # An upper bound on the emission cosine: the angle between the cluster's axis and the point, reduced by
-    # the cone's spread and by the cluster's angular size.
+    # An upper bound on the emission cosine. Take the angle between the cluster's axis and the direction to
+    # the point, and reduce it by the cone's spread and by the cluster's angular size.
     facing = [row(FACING + k) for k in range(3)]
     cos_faced = sub(_all(0.0), mul(_dot(builder, to_light, facing), inverse))
     turned = _closer(builder, cos_faced, sine_of(cos_faced), row(COS_SPREAD), row(SIN_SPREAD))

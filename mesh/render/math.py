@@ -3,7 +3,7 @@
 The C library's sin, exp and pow differ between machines in the last bit, and one bit changes a path. IEEE 754
 defines + - * / sqrt and floor exactly, so polynomials that use them without contraction give the same image
 on every CPU. The coefficients are from S. Moshier, Cephes Mathematical Library, single precision. Errors are
-below 2 ulp in the ranges used. Some functions must not be called with NaN, as their comments state.
+below 2 ulp in the ranges used. A function's docstring states any limits on its arguments.
 """
 
 from __future__ import annotations

@@ -41,10 +41,11 @@ class Event(IntEnum):
     EMIT = EMIT
     """That surface emits light: radiance (3), MIS weight, contribution (3)."""
     LIGHT = LIGHT
-    """A light is sampled: direction (3), distance, unshadowed contribution (3), probability, unshadowed
-    fraction, weight."""
+    """A light is sampled: direction (3), distance, contribution without shadows (3), density as in
+    `LightSample`, visibility from 0 to 1, and the MIS weight divided by the density of light sampling."""
     BOUNCE = BOUNCE
-    """The path scatters: direction (3), density, throughput from here on (3), cosine."""
+    """The path scatters: direction (3), density, throughput from here on (3), and the cosine to the shading
+    normal, which is negative for transmission."""
     MISS = MISS
     """The ray escapes to the environment: radiance (3), MIS weight, contribution (3), direction (3)."""
     END = END

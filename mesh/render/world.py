@@ -37,8 +37,8 @@ class Shade(NamedTuple):
 
 class Tables(NamedTuple):
     """The lookup tables of a render. `camera` is the camera's record, `pixel_filter` the filter's inverse
-    distribution, and `albedo` the albedo of the lobes. `hashes` holds the Cryptomatte hashes of objects
-    and materials, by ID."""
+    distribution, and `albedo` the albedo of the lobes. `object_hashes` and `material_hashes` hold the
+    Cryptomatte hashes, by ID."""
 
     camera: F32
     pixel_filter: F32

@@ -51,8 +51,11 @@ def _stolen(node: NodeProcess, folder: Path) -> Identity:
 
 
 def _address(node: NodeProcess) -> Address:
-    """Return the node's address, once it knows that the machine to be removed has left. Otherwise that
-    departure, and not the removal, would make it close the machine's connections."""
+    """Wait until the node knows that the stolen machine has left, and return the node's address.
+
+    If the node learned that later, it would close the thief's connection because of the departure instead of
+    the removal.
+    """
     with node.connect() as client:
         status = client.status()
         while any(one.name == _OUT and one.state is NodeState.ALIVE for one in status.nodes):

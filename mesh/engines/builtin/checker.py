@@ -2,8 +2,8 @@
 sent.
 
 It reads the files with the same code as the renderers, so errors that would stop a renderer are found at
-submission. It is a child of the submitting process, so that process loads no image library and a damaged file
-cannot crash it.
+submission. It runs as a child process, so the submitter loads no image library and cannot be crashed by a
+damaged file.
 """
 
 from __future__ import annotations

@@ -36,8 +36,8 @@ _NUMBERS: dict[Event, tuple[tuple[str, int], ...]] = {
 _COLUMNS = columns_of(())
 _LIGHT = columns_of(LIGHT)
 _SAME = 0.9999
-"""The tolerance for treating two directions (as a cosine) or two positions (as a fraction of the distance)
-as equal."""
+"""Two directions count as equal if their cosine is above this. Two positions count as equal if they differ by
+less than `1 - _SAME` of the distance."""
 _WHY = {
     Why.DEEP: "the path is as long as it may be",
     Why.UNLIT_SURFACE: "the surface is unlit",

@@ -77,8 +77,8 @@ class BuiltinSession(SummingSession, LiveSession):
 
     @contextmanager
     def _compiling(self, unit: Unit, control: Control) -> Iterator[Callable[[float], None]]:
-        """Wrap a call that may compile kernels, and so holds the compile lock. Yields a progress callback,
-        whose first call marks the end of compilation."""
+        """Hold the compile lock around a call that may compile kernels. Yields a progress callback, whose
+        first call marks the end of compilation and releases the lock."""
         with compile_in_turn(self._kernels, lambda: control.limit() <= unit.start) as compiled:
 
             def progress(fraction: float) -> None:

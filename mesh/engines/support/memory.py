@@ -18,7 +18,7 @@ class SceneTooLarge(MeshError):
 
     @classmethod
     def found(cls, entry: str) -> SceneTooLarge:
-        """Return the error for a scene that ran out of memory, so that its real need is unknown."""
+        """Return the error for a scene that ran out of memory. How much it really needs is unknown."""
         had = resources.machine_memory()
         return cls(entry=entry, need=f"more than {had / 1e9:.1f} GB", total=had / 1e9, least=had + 1)
 

@@ -1,5 +1,5 @@
 """Tracks rendered frames that cannot be written yet, because their pixels are in transit, unavailable or
-invalid."""
+invalid, or because their file is in use."""
 
 from __future__ import annotations
 

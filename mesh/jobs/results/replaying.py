@@ -92,8 +92,8 @@ def _check(plan: JobPlan, frame_number: int, x: int, y: int, sample: int) -> str
 
 
 def _fetch(client: ApiClient, plan: JobPlan, folder: Path) -> None:
-    """Download the job's scene into `folder`. Raises NothingToReplay if it would fill the disk, since
-    another user may have submitted it."""
+    """Download the job's scene into `folder`. Another user may have submitted it, so its size is checked
+    first. Raises NothingToReplay if it would fill the disk."""
     size, room = sum(file.size for file in plan.files), resources.disk_usage(folder).free
     if size > room:
         reason = f"its scene takes {size / 1e9:.1f} GB, and {folder.parent} has {room / 1e9:.1f} GB free"

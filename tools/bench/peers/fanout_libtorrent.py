@@ -1,8 +1,8 @@
 """Runs one libtorrent peer for the benchmark in tools/bench/fanout.py. It starts when it reads a line, and
 prints the time of day at which it has the file.
 
-Every peer knows all addresses, as if from a tracker. All other settings are libtorrent's defaults. It
-continues to seed until its input ends.
+Every peer knows all addresses, as if from a tracker. Peer discovery and port mapping are off, and all other
+settings are libtorrent's defaults. It continues to seed until its input ends.
 """
 
 from __future__ import annotations

@@ -27,8 +27,8 @@ from .settle import render_scene, size_of
 PIXEL = (0, 0, 1, 1)
 """The smallest area: left, bottom, right and top, in pixels from the lower left corner."""
 _TILE_STEP, _LARGEST_TILE = 128, 8192
-"""Cycles splits a frame that is larger than one tile into tiles whose side is a multiple of `_TILE_STEP`,
-up to `_LARGEST_TILE`."""
+"""Cycles splits a frame that is larger than one tile. It rounds a tile size above `_TILE_STEP` up to a
+multiple of that, and limits it to `_LARGEST_TILE`."""
 _SAMPLING = (
     "use_adaptive_sampling",
     "use_guiding",

@@ -19,8 +19,11 @@ def is_sequence(scene: Any) -> bool:
 
 
 def shot_of(scene: Any) -> Any:
-    """Return the scene whose pieces Cycles renders: that of the only scene strip, or else `scene` itself.
-    Muted strips are counted too, because keyframes may unmute them."""
+    """Return the scene whose pieces Cycles renders.
+
+    If there is exactly one scene strip, and it is unmuted and shows a camera, that is the strip's scene.
+    Otherwise it is `scene` itself. Muted strips are counted too, because keyframes may unmute them.
+    """
     shown = [strip for strip in all_strips(scene) if strip.type == "SCENE"]
     if len(shown) == 1 and not shown[0].mute and shown[0].scene_input == "CAMERA":
         return shown[0].scene or scene
