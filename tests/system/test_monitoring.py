@@ -80,7 +80,9 @@ def test_the_doctor_finds_a_firewall_and_a_wrong_clock_and_its_commands_open_the
             ("clocks", "Its"),
         ]
         assert "1:30 behind ada" in found[3].message
-        assert [one.fix for one in from_itself.result()] == [one.fix for one in found[:3]]
+        own = [one.fix.partition(" Only ada has tried") for one in from_itself.result()]
+        assert [fix for fix, _, _ in own] == [one.fix for one in found[:3]]
+        assert [bool(doubt) for _, doubt, _ in own] == [True, True, False]
 
         for one in found[:3]:
             on_grace(re.search(r"`(sudo nft [^`]+)`", one.fix)[1].replace("sudo ", ""))
