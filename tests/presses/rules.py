@@ -115,6 +115,13 @@ def check_window(displayed, references):
         yield f"the render window shows {displayed}, and Blender's own {' or '.join(map(str, references))}"
 
 
+def verdict_of_row(status):
+    """A delivered job earns its shot no check mark while its version lacks other frames of the shot."""
+    row = status.get("shot_row")
+    lacks_frames = row and status["frames_total"] + row["other_frames"] < row["frames_total"]
+    return "partly delivered" if status["verdict"] == "current" and lacks_frames else status["verdict"]
+
+
 def check_verdict(lines, name, verdict):
     """A shot's row has the icon of the verdict that `mesh show` reports for its newest job."""
     icons = [icon for icon, text in lines if text == name or text.startswith(f"{name}, ")]

@@ -8,6 +8,7 @@ import time
 from collections import Counter, defaultdict
 from contextlib import ExitStack, contextmanager
 
+from mesh.api.convert import to_json
 from mesh.api.errors import NoNode
 from mesh.control.client import Client
 from mesh.node.storage.folder_lock import occupant
@@ -523,9 +524,9 @@ class Sitting:
                 colors = [reference.window(shot, frame) for frame in frames]
                 yield from rules.check_window(self._blender.displayed(), colors)
         for job in jobs:
-            yield from rules.check_verdict(lines, job.name, job.verdict)
+            yield from rules.check_verdict(lines, job.name, rules.verdict_of_row(to_json(job)))
 
     def _check_command(self, lines):
         for job in self._newest_jobs():
             shown = json.loads(mesh_command(self._desk.paths.home, "show", job.job, "--json").stdout)
-            yield from rules.check_verdict(lines, job.name, shown["status"]["verdict"])
+            yield from rules.check_verdict(lines, job.name, rules.verdict_of_row(shown["status"]))
