@@ -114,6 +114,7 @@ def check_jobs(mesh: Terminal, work: Path) -> None:
     mesh("collect", "größe", "-o", r"~\collected")
     assert r"C:\work\my renders" in mesh("show", "größe")
     assert "größe" in mesh("jobs")
+    assert "up to date" in mesh("shots", "größe")
     for command in ("logs", "files", "history"):
         mesh(command, "größe")
     mesh("archive", "größe", "job.zip")
@@ -144,6 +145,7 @@ def check_membership(mesh: Terminal) -> None:
 
 
 def check_other_commands(mesh: Terminal, work: Path) -> None:
+    assert "--update" in mesh("help", "submit")
     mesh("addon", "-o", "addon.zip")
     assert (work / "addon.zip").exists()
     assert "Register-ArgumentCompleter" in mesh("completion", "powershell")
