@@ -134,9 +134,9 @@ def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
 
 def _summary(results: Sequence[CheckResult]) -> str:
     """A job's trouble counts only as a warning, so the counts alone would suggest that all work goes on."""
-    counts = Counter(one.severity for one in results)
+    counts = Counter(result.severity for result in results)
     text = f"{plural(counts[Severity.PROBLEM], 'problem')}, {plural(counts[Severity.WARNING], 'warning')}."
-    if stuck := sum(one.check == "jobs" and _needs_person(one.kind) for one in results):
+    if stuck := sum(result.check == "jobs" and _needs_person(result.kind) for result in results):
         text += f" Jobs need you: see the {plural(stuck, 'warning')} marked `jobs`."
     return text
 

@@ -223,8 +223,11 @@ class ShotCheck:
         """`removed` are the shots that their job files no longer have."""
         found = []
         for shot, job in rows:
-            finding = self._finding(job) if isinstance(job, PlannedJob) else job
-            compared = _as_compared(shot, job) if isinstance(job, PlannedJob) else shot
+            if isinstance(job, PlannedJob):
+                finding = self._finding(job)
+                compared = _as_compared(shot, job)
+            else:
+                finding, compared = job, shot
             found.append((compared, replace(finding, has_left_film=shot.address in removed)))
         return [status_of(*row) for row in sorted(found, key=lambda row: film_order(*row))]
 

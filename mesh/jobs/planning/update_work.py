@@ -93,7 +93,7 @@ class ShotWork:
         self.continued.append(Continued(job, format_frames(frames), is_due))
         self.needed -= frames
         self._due |= frames if is_due else set()
-        is_rendered = not self.needed and all(one.job.state is JobState.DONE for one in self.continued)
+        is_rendered = not self.needed and all(entry.job.state is JobState.DONE for entry in self.continued)
         if is_rendered and self.reasons == [_NEW]:
             self.reasons = ["rendered, but not written yet"]
 

@@ -51,7 +51,8 @@ def full_disks(context: JobContext, view: JobView) -> Problem:
 
 
 def held_machines(context: JobContext, view: JobView) -> Problem:
-    job, holds = context.ref(view), _holds(context, view)
+    job = context.ref(view)
+    holds = _holds(context, view)
     remedies = (*other_devices(context, view), *hold_fixes(context, view.waits.held))
     if any(context.lasting_hold(node) == Hold.NONE for node in view.waits.held):
         return kinds.machines_held(job, remedies, holds=holds)
@@ -144,7 +145,8 @@ def _offline_machines(context: JobContext, view: JobView, nodes: list[NodeId], r
     clearest = context.clearest_diagnosis(willing)
     if clearest and clearest[1].is_switched_on:
         node, diagnosis = clearest
-        machine, finding = context.node_name(node), diagnosis.finding.rstrip(".")
+        machine = context.node_name(node)
+        finding = diagnosis.finding.rstrip(".")
         fixes = (reaching_advice(machine, diagnosis), *remedies)
         return kinds.machine_unreachable(job, fixes, machine=machine, finding=finding)
     names = sorted(map(context.node_name, willing))

@@ -340,9 +340,9 @@ def _machines(node: Node, view: JobView, told: WaitReasons) -> JobMachines:
     )
     machines = job_machines(view, node.core.scheduler.views.node_groups(view.job), told, advisor)
     unreachable = node.absences.unreachable(node.revision.number)
-    silent = [one for one in unreachable if not view.on or one.node in view.on]
-    have_answered = not any(one.absent for one in silent)
-    return with_unreachable(machines, [one.node for one in silent], told, have_answered=have_answered)
+    silent = [member for member in unreachable if not view.on or member.node in view.on]
+    have_answered = not any(member.absent for member in silent)
+    return with_unreachable(machines, [member.node for member in silent], told, have_answered=have_answered)
 
 
 def _job(node: Node, job: JobId) -> str:

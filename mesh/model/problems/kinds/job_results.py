@@ -37,7 +37,8 @@ def frames_failed(job: JobRef, *, count: int, error: str = "", is_only_error: bo
 @kind("job-frames-timed-out", Outlook.NEEDS_PERSON, Topic.FRAMES)
 def frames_timed_out(job: JobRef, *, count: int, timeout: int) -> Words:
     """Every attempt at the failed frames was ended by the frame timeout, which has not been raised since. It is in seconds."""
-    frames, longer = plural(count, "frame"), min(_TIMEOUT_FACTOR * timeout, MAX_TIMEOUT)
+    frames = plural(count, "frame")
+    longer = min(_TIMEOUT_FACTOR * timeout, MAX_TIMEOUT)
     fixes = (
         job.allow_frame_time(longer).offer("Allow more time"),
         job.retry().offer("Then try again"),

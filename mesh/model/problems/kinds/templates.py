@@ -1,7 +1,5 @@
 """Command templates that a machine does not offer."""
 
-# The subject and the facts go into the problem, even if the words do not use them.
-
 from __future__ import annotations
 
 from mesh.model.problems.fix import advice
