@@ -120,6 +120,8 @@ class Feature(IntEnum):
     and lets a quiet frame continue (docs/design/stalls.md)."""
     PROBLEMS = 1 << 51
     """The node knows the messages for problems, shots and whole logs (docs/design/logs.md). No job needs this."""
+    COLOR = 1 << 52
+    """The node encodes movies and packages in a wide gamut or in HDR, and keeps a scene's passes."""
 
 
 SUPPORTED: int = sum(Feature)
