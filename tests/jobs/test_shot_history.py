@@ -212,6 +212,14 @@ def test_a_resubmission_that_gets_no_file_is_not_the_newest():
     assert shot.history().current.number == 2
 
 
+@pytest.mark.parametrize(("taken", "frames"), [("1", (1, 2, 3, 4, 5)), ("1-5", (1, 2, 3, 4))])
+def test_an_unfinished_job_counts_while_it_owns_the_name_of_any_frame(taken, frames):
+    shot = first().submit("b", 2, "1-5", PAUSED, whole=True).claim("of another shot", taken)
+    take = shot.takes["b"]
+    shot.takes["b"] = replace(take, status=replace(take.status, delivery=DeliveryState.REPLACED))
+    assert shot.history().frames == frames
+
+
 def found(action: UpdateAction, **changes) -> ShotFinding:
     return ShotFinding(ShotPlan("shot", action, "the reason", **changes), checked_ms=1)
 

@@ -422,7 +422,10 @@ class Model:
         if (before := old.output) is None:
             return new
         is_delivered = before.is_delivered or before.had_command or bool(before.written)
-        output = new.output = Output(before.pattern, before.machine, before.existing, is_delivered)
+        # On another machine, --overwrite no longer covers the files that other requests have taken since.
+        is_narrowed = before.existing == OVERWRITE and machine != before.machine
+        existing = REFUSE if is_narrowed else before.existing
+        output = new.output = Output(before.pattern, before.machine, existing, is_delivered)
         output.due = set(old.frames) if is_delivered else set()
         output.replaceable = self.owned(old, before.written | before.replaceable)
         for frame in output.due:
@@ -437,6 +440,9 @@ class Model:
             elif self._has_left(owner, output, frame):
                 self._claim(new, output.pattern, (frame,))
                 output.replaceable |= {frame} & owner.output.replaceable
+                continue
+            if is_narrowed and self.owner(path) is new:
+                output.replaceable.add(frame)
         return new
 
     def _has_left(self, owner: Job, output: Output, frame: int) -> bool:
@@ -482,7 +488,7 @@ class Model:
 
     def run_until_idle(self) -> None:
         for _ in self.jobs:  # enough rounds for the longest chain of jobs
-            for job in self.live:
+            for job in sorted(self.live, key=lambda job: not job.version):  # a request reads the last plate
                 if not job.version and not job.cancelled and self._has_its_files(job):
                     self._open(job)
                 self._render(job)

@@ -169,7 +169,7 @@ def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Se
         frame for job in (alike if studio.model.shots[1:] else jobs) for frame in job.request.frames
     }:
         yield f"{row['name']} has the frames {row['frames']}, which were not all requested"
-    is_replaced = last.failed and studio.model.owned(last, last.frames) != set(last.frames)
+    is_replaced = last.failed and not studio.model.owned(last, last.frames)
     if last.deleted or last.cancelled or is_replaced or any(job.successor for job in jobs):
         return
     asked = set(last.request.frames)

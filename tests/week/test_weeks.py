@@ -158,6 +158,12 @@ WEEKS = {
         deliver(job=0, folder="final")
         submit(folder="final", existing="overwrite", edited=True)
         resubmit(job=0)""",
+    "resubmission_by_an_admin_keeps_a_newer_file": """
+        submit(existing="overwrite")
+        submit(existing="overwrite", edited=True)
+        submit(existing="overwrite", edited=True, scout=1)
+        cancel(job=2)
+        resubmit(job=0, by_admin=True)""",
 }
 
 

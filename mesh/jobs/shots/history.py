@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Mapping, Sequence
+from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
 from typing import NamedTuple
 
 from mesh.jobs.results.outputs import name_key
@@ -166,6 +166,24 @@ class ShotHistory:
         return FrameOrigin(version.held.get(frame), tuple(jobs))
 
 
+class _NameOwners:
+    """Which job owns the name of each frame, according to the claims."""
+
+    def __init__(self, claims: Iterable[tuple[str, FrameClaim]]) -> None:
+        self._newest_first: dict[str, list[FrameClaim]] = defaultdict(list)
+        for folder, claim in sorted(claims, key=lambda found: -found[1].number):
+            self._newest_first[folder].append(claim)
+
+    def has_claimed(self, take: Take) -> bool:
+        return any(claim.job == take.id for claim in self._newest_first[take.folder])
+
+    def owned_frames(self, take: Take) -> Iterator[int]:
+        claims = self._newest_first[take.folder]
+        for frame in take.frames:
+            if next((claim.job for claim in claims if frame in claim.frames), "") == take.id:
+                yield frame
+
+
 def history_of(records: ShotRecords, last_folder: str = "") -> ShotHistory:
     """The jobs in `last_folder` count as newer than those in the other folders."""
     takes = _in_order(records)
@@ -173,10 +191,11 @@ def history_of(records: ShotRecords, last_folder: str = "") -> ShotHistory:
         takes = tuple(sorted(takes, key=lambda take: take.is_request or take.folder == last_folder))
     files = _files_by_frame(records.files, takes)
     holding = {file.job for file in records.files}
-    standing = tuple(take for take in takes if take.id in holding or _is_wanted(take))
+    owners = _NameOwners(records.claims)
+    standing = tuple(take for take in takes if take.id in holding or _is_wanted(take, owners))
     newest_job = _newest_job(takes, standing)
     folder = newest_job.folder if newest_job else ""
-    writers = _writers(standing, records.claims, files)
+    writers = _writers(standing, owners, files)
     versions = _versions(takes, standing, files, writers)
     version_of = {take.id: version for version in versions for take in version.takes}
     frames, has_stated_frames = _frames(standing or takes[-1:], records.files)
@@ -204,12 +223,15 @@ def _newest_job(takes: Sequence[Take], standing: Sequence[Take]) -> Take | None:
     return _last(jobs or [take for take in takes if take.status and not take.is_request])
 
 
-def _is_wanted(take: Take) -> bool:
+def _is_wanted(take: Take, owners: _NameOwners) -> bool:
     """A failed job or request stands, because the user still wants its frames."""
     status = take.status
     if status is None or (take.is_request and status.superseded):
         return False
-    if status.delivery is DeliveryState.REPLACED:
+    # A delivery counts as replaced when it has lost one name, but its command or a retry still writes the other frames.
+    if status.delivery is DeliveryState.REPLACED and (
+        status.state is JobState.DONE or next(owners.owned_frames(take), None) is None
+    ):
         return False
     # A job of 0.3.0 has written its files without receipts.
     has_unrecorded_files = status.frames_delivered > 0 and not status.lost_files
@@ -329,26 +351,18 @@ def _files_by_frame(files: Iterable[WrittenFile], takes: Sequence[Take]) -> dict
 
 
 def _writers(
-    standing: Sequence[Take],
-    claims: Iterable[tuple[str, FrameClaim]],
-    files: Mapping[str, Mapping[int, WrittenFile]],
+    standing: Sequence[Take], owners: _NameOwners, files: Mapping[str, Mapping[int, WrittenFile]]
 ) -> dict[str, list[int]]:
     """The frames that each take is going to write."""
-    newest_first: dict[str, list[FrameClaim]] = defaultdict(list)
-    for folder, claim in sorted(claims, key=lambda found: -found[1].number):
-        newest_first[folder].append(claim)
     writers: dict[str, list[int]] = defaultdict(list)
     for take in standing:
         if take.status is None or not take.is_under_way:
             continue
-        here, written = newest_first[take.folder], files.get(take.folder, {})
-        has_claimed = any(claim.job == take.id for claim in here)
+        written = files.get(take.folder, {})
+        has_claimed = owners.has_claimed(take)
         if not (has_claimed or take.is_request or take.status.delivery in UNDER_WAY):
             continue  # its frames stay on the farm
-        for frame in take.frames:
-            owner = (
-                next((claim.job for claim in here if frame in claim.frames), "") if has_claimed else take.id
-            )
-            if owner == take.id and not (frame in written and written[frame].job == take.id):
+        for frame in owners.owned_frames(take) if has_claimed else take.frames:
+            if not (frame in written and written[frame].job == take.id):
                 writers[take.id].append(frame)
     return writers
