@@ -8,6 +8,8 @@ is encoded in one piece during the join.
     errors            what can go wrong
     description       what a source's picture is, and the user's overrides
     color_spaces      the colour spaces of sources, by their names and tags
+    output_spaces     the colour spaces of movies and packages
+    hdr_metadata      the mastering display and the light levels
     layers            finds the layer of an image that holds its picture
     image_tags        describes an image
     movie_tags        describes a movie
@@ -17,6 +19,7 @@ is encoded in one piece during the join.
     truncation        finds an image file that ends early
     movie_damage      finds a movie that ends early or has holes
     conversion        converts a source's pixels to display colours
+    light             converts between stored values and light
     icc, ocio         do that with an ICC profile, and with OpenColorIO
     views             converts linear light to display colours
     passes            converts a render pass to display colours
@@ -31,5 +34,5 @@ is encoded in one piece during the join.
     bare_streams      decodes a package's JPEG 2000 frames, and encodes its sound
     probing           opens a media file, and describes a movie
 
-Any process may import the first six. The others load PyAV, numpy or OpenImageIO, so a node's own process must not.
+Any process may import the first eight. The others load PyAV, numpy or OpenImageIO, so a node's own process must not.
 """

@@ -68,6 +68,13 @@ class ColorSpace:
         """Whether it can be brighter than white, and so goes through a view transform."""
         return self.curve in (Curve.LINEAR, Curve.CINEON, Curve.OCIO)
 
+    def has_values_of(self, other: ColorSpace) -> bool:
+        """Whether equal values stand for equal colours in both, whatever they are called."""
+        if self.curve in (Curve.OCIO, Curve.ICC):
+            return self == other
+        is_same = (self.curve, self.primaries, self.gamma) == (other.curve, other.primaries, other.gamma)
+        return is_same or (self.is_plain and other.is_plain)
+
 
 SRGB, REC709 = ColorSpace("sRGB", Curve.SRGB), ColorSpace("Rec.709", Curve.VIDEO)
 REC601, REC2020 = ColorSpace("Rec.601", Curve.VIDEO), ColorSpace("Rec.2020", Curve.VIDEO, _BT2020)

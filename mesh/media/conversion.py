@@ -1,10 +1,10 @@
-"""Converts a source's pixels to display colours with the primaries of BT.709. Only plain sRGB and BT.709 stay integers."""
+"""Converts a source's pixels to the display colours of a result. Values that need no conversion stay integers."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from fractions import Fraction
-from functools import cache
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -13,15 +13,16 @@ from numpy.typing import NDArray
 from PIL import Image
 
 from mesh.lazy.dataclasses import dataclass
-from mesh.media import icc, ocio
-from mesh.media.color_spaces import BT709, SRGB, ColorSpace, Curve, Primaries
+from mesh.media import color_spaces, icc, ocio
+from mesh.media.color_spaces import BT709, HDR, SRGB, ColorSpace, Curve
 from mesh.media.description import SQUARE, Alpha, PictureDescription
+from mesh.media.light import VIDEO_GAMMA, from_light, holding_space, to_light, to_xyz
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.settings import ViewTransform
-from mesh.media.views import Floats, display_colors, mixed, srgb_decoded, srgb_encoded
+from mesh.media.views import Floats, display_colors, srgb_encoded
+from mesh.model.look import View
 from mesh.scenes.folder import scene_file
 
-_VIDEO_GAMMA = 2.4
-_BRADFORD = np.array(((0.8951, 0.2664, -0.1614), (-0.7502, 1.7135, 0.0367), (0.0389, -0.0685, 1.0296)))
 _BRIGHTEST = 1e9
 
 
@@ -35,6 +36,7 @@ class SourceImage:
     color: ColorSpace = SRGB
     is_premultiplied: bool = False
     aspect: Fraction = SQUARE
+    is_color_overridden: bool = False
 
     @classmethod
     def described(
@@ -47,35 +49,91 @@ class SourceImage:
     ) -> SourceImage:
         """`stored` is RGB or RGBA in the full range, with the rows and columns of the file."""
         pixels = upright(stored[..., :3] if picture.alpha is Alpha.NONE else stored, picture.orientation)
+        is_premultiplied = picture.alpha is Alpha.PREMULTIPLIED
         return cls(
-            name, pixels, view, table, picture.color, picture.alpha is Alpha.PREMULTIPLIED, picture.aspect
+            name,
+            pixels,
+            view,
+            table,
+            picture.color,
+            is_premultiplied,
+            picture.aspect,
+            picture.is_color_overridden,
         )
 
     @property
     def size(self) -> tuple[int, int]:
         return self.pixels.shape[1], self.pixels.shape[0]
 
-    def shown(self, *, keep_alpha: bool) -> NDArray[Any]:
-        """Return display colours of 8 or 16 bits, either with straight alpha or composited over black."""
-        pixels = self.pixels
-        if self.color.is_plain and pixels.dtype.kind == "u" and not (keep_alpha and self.is_premultiplied):
-            return pixels if keep_alpha else self._plain_over_black()
+    @property
+    def own_space(self) -> OutputSpace:
+        """The result that keeps its gamut and its dynamic range."""
+        return own_space(self.color, self.view)
+
+    def shown(self, *, keep_alpha: bool, space: OutputSpace | None = None) -> NDArray[Any]:
+        """Return display colours of 8 or 16 bits, either with straight alpha or composited over black.
+
+        Without a `space` they are BT.709, and equal those of 0.5.0, whose nodes may have other parts of the job.
+        """
+        pixels, space = self.pixels, self._resolved(space)
+        if self._is_stored_in(space) and not (keep_alpha and self.is_premultiplied):
+            return pixels if keep_alpha else self._stored_over_black()
+        displayed = self._displayed if space is None else partial(self._converted, space=space)
         values: NDArray[Any] = (
             pixels if pixels.dtype.kind == "f" else pixels / np.float32(np.iinfo(pixels.dtype).max)
         )
         color, alpha = values[..., :3], np.fmin(np.fmax(values[..., 3:], 0), 1)
         if not alpha.size:
-            shown = self._displayed(color)
+            shown = displayed(color)
         elif self.color.curve is Curve.LINEAR and not keep_alpha:  # light can shine where nothing is opaque
-            shown = self._displayed(color if self.is_premultiplied else color * alpha)
+            shown = displayed(color if self.is_premultiplied else color * alpha)
         else:
-            shown = self._displayed(
-                color / np.where(alpha > 1e-6, alpha, 1) if self.is_premultiplied else color
-            )
+            shown = displayed(color / np.where(alpha > 1e-6, alpha, 1) if self.is_premultiplied else color)
             shown = np.dstack([shown, alpha]) if keep_alpha else shown * alpha
         return (shown * 65535 + 0.5).astype(np.uint16)
 
-    def _plain_over_black(self) -> NDArray[Any]:
+    def xyz(self) -> Floats:
+        """Return the light on a cinema's screen as CIE XYZ, over black. White has a Y of 1, and HDR is tone-mapped."""
+        space = OutputSpace.DISPLAY_P3 if self.own_space.is_hdr else self.own_space
+        shown = self.shown(keep_alpha=False, space=space)[..., :3]
+        values = np.divide(shown, np.iinfo(shown.dtype).max, dtype=np.float32)
+        return to_xyz(to_light(values, space.color))
+
+    def _resolved(self, space: OutputSpace | None) -> OutputSpace | None:
+        """Return None if the conversion is that of 0.5.0. That release refused HDR unless an override named it."""
+        if space is None:
+            return OutputSpace.REC709 if self.color in HDR and not self.is_color_overridden else None
+        space = self.own_space if space is OutputSpace.SOURCE else space
+        is_as_before = space is OutputSpace.REC709 and self.color not in HDR and not self.view.display_space
+        return None if is_as_before else space
+
+    def _is_stored_in(self, space: OutputSpace | None) -> bool:
+        color, view = self.color, self.view
+        if self.pixels.dtype.kind != "u":
+            return False
+        if space is None:
+            return color.is_plain
+        if space.is_hdr:
+            is_unchanged = not (_goes_through_view(color, view) or view.exposure)
+            return color == space.color and is_unchanged and self.pixels.itemsize == 2
+        return color.has_values_of(space.color)
+
+    def _converted(self, values: NDArray[Any], space: OutputSpace) -> Floats:
+        """Return values from 0 to 1 in a result's colour space."""
+        color, view = self.color, self.view
+        values, gain = np.nan_to_num(values, posinf=_BRIGHTEST, neginf=0), 1.0
+        if _goes_through_view(color, view):
+            values, color = self._displayed(values), _display_of(view)
+        elif color.is_light:
+            gain = 2**view.exposure
+        if gain != 1 or not color.has_values_of(space.color):
+            light = to_light(values, color) * np.float32(gain)
+            if color in HDR and not space.is_hdr:
+                light = ocio.tone_mapped(light, is_wide=space is not OutputSpace.REC709)
+            values = from_light(light, space)
+        return np.asarray(np.fmin(np.fmax(values, 0), 1), np.float32)
+
+    def _stored_over_black(self) -> NDArray[Any]:
         pixels, opaque = self.pixels, np.iinfo(self.pixels.dtype).max
         color, alpha = pixels[..., :3], pixels[..., 3:]
         if alpha.min(initial=opaque) == opaque:
@@ -85,7 +143,7 @@ class SourceImage:
         return ((color * alpha.astype(np.uint32) + opaque // 2) // opaque).astype(pixels.dtype)
 
     def _displayed(self, values: NDArray[Any]) -> Floats:
-        """Return display colours from 0 to 1."""
+        """Return values from 0 to 1 for BT.709, or for the display of the view if it names another one."""
         color, view = self.color, self.view
         if color.curve is Curve.LINEAR and color.primaries == BT709 and view.ocio is None:
             return display_colors(values, view, self.table)
@@ -95,21 +153,43 @@ class SourceImage:
         elif color.curve is Curve.ICC:
             shown = icc.to_srgb(values, color.profile, is_deep=self.pixels.itemsize > 1)
         elif not color.is_light:
-            light = _light(values, color).clip(0, 1)
-            is_video = color.curve is Curve.VIDEO or color.gamma >= _VIDEO_GAMMA
-            shown = light ** np.float32(1 / _VIDEO_GAMMA) if is_video else srgb_encoded(light)
+            light = to_light(values, color).clip(0, 1)
+            is_video = color.curve is Curve.VIDEO or color.gamma >= VIDEO_GAMMA
+            shown = light ** np.float32(1 / VIDEO_GAMMA) if is_video else srgb_encoded(light)
         elif view.ocio is None:
-            shown = display_colors(_light(values, color), view, self.table)
+            shown = display_colors(to_light(values, color), view, self.table)
         elif ocio.knows(view.ocio, color):
             shown = ocio.show(values, color.name, view.ocio, view.exposure)
         else:
-            shown = ocio.show(_light(values, color), None, view.ocio, view.exposure)
+            shown = ocio.show(to_light(values, color), None, view.ocio, view.exposure)
         return np.asarray(np.fmin(np.fmax(shown, 0), 1), np.float32)
 
     def light(self) -> Floats:
         """Return the linear Rec.709 of a source that `is_light`."""
         scale = 1 if self.pixels.dtype.kind == "f" else np.iinfo(self.pixels.dtype).max
-        return _light(np.nan_to_num(self.pixels[..., :3] / np.float32(scale), posinf=_BRIGHTEST), self.color)
+        return to_light(
+            np.nan_to_num(self.pixels[..., :3] / np.float32(scale), posinf=_BRIGHTEST), self.color
+        )
+
+
+def own_space(color: ColorSpace, view: ViewTransform) -> OutputSpace:
+    """Return the result that keeps the gamut and the dynamic range of such frames. Scene light has those of its view."""
+    if color.is_light and (color not in HDR or _goes_through_view(color, view)):
+        return holding_space(_display_of(view))
+    return holding_space(color)
+
+
+def _goes_through_view(color: ColorSpace, view: ViewTransform) -> bool:
+    """The standard view only encodes light, so it suits every result. The others are made for one display."""
+    if (
+        color in HDR
+    ):  # a renderer's table is for its scene light, and the renderer has already applied it to these
+        return view.view is not View.STANDARD or view.ocio is not None
+    return color.is_light and (view.view is not View.STANDARD or view.ocio is not None or bool(view.table))
+
+
+def _display_of(view: ViewTransform) -> ColorSpace:
+    return color_spaces.named(view.display_space) if view.display_space else SRGB
 
 
 def checked_view(view: ViewTransform, color: ColorSpace) -> ViewTransform:
@@ -146,48 +226,3 @@ def upright(pixels: NDArray[Any], orientation: int) -> NDArray[Any]:
     if orientation > 4:
         pixels = pixels.swapaxes(0, 1)
     return pixels[:: -1 if orientation in (3, 4, 7, 8) else 1, :: -1 if orientation in (2, 3, 6, 7) else 1]
-
-
-def _light(values: Floats, color: ColorSpace) -> Floats:
-    """Return linear Rec.709, in which colours outside its gamut have negative values."""
-    light: NDArray[Any]
-    match color.curve:
-        case Curve.OCIO:
-            return ocio.to_light(values, color.name)
-        case Curve.LINEAR:
-            light = values
-        case Curve.CINEON:
-            light = _cineon_decoded(values)
-        case Curve.CINEON_OF_SRGB:
-            light = srgb_decoded(_cineon_decoded(values))
-        case Curve.SRGB:
-            light = srgb_decoded(values)
-        case _:
-            light = values.clip(0, 1) ** np.float32(color.gamma or _VIDEO_GAMMA)
-    return light if color.primaries == BT709 else mixed(light, _to_bt709(color.primaries))
-
-
-def _cineon_decoded(values: Floats) -> Floats:
-    """Kodak's conversion: black is at the code 95, white at 685, and 300 codes are a factor of ten."""
-    black = 10 ** ((95 - 685) / 300)
-    return np.asarray((10 ** ((values.clip(0, 1) * 1023 - 685) / 300) - black) / (1 - black), np.float32)
-
-
-@cache
-def _to_bt709(primaries: Primaries) -> list[list[float]]:
-    """White is adapted with the Bradford transform, as in ICC profiles and the ACES configurations."""
-    (source, white), (target, d65) = _in_cones(primaries), _in_cones(BT709)
-    matrix: list[list[float]] = mixed(source * (d65 / white), _inverse(target.T)).T.tolist()
-    return matrix
-
-
-def _in_cones(primaries: Primaries) -> tuple[NDArray[Any], NDArray[Any]]:
-    """Return the responses of Bradford's cones to red, green and blue, one in each row, and to white."""
-    points = mixed(np.array([(x, y, 1 - x - y) for x, y in np.reshape(primaries, (4, 2))]), _BRADFORD)
-    colors, white = points[:3], points[3] / primaries[-1]
-    return colors * mixed(white, _inverse(colors.T))[:, None], white
-
-
-def _inverse(matrix: NDArray[Any]) -> NDArray[Any]:
-    cofactors = np.cross(matrix[[1, 2, 0]], matrix[[2, 0, 1]])
-    return np.asarray(cofactors.T / (matrix[0] * cofactors[0]).sum())

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import math
-from dataclasses import replace
+from dataclasses import field, replace
 from enum import StrEnum
 from fractions import Fraction
 from typing import Annotated
@@ -93,6 +93,7 @@ class PictureDescription:
     """The names of the fields above that the file does not state."""
     unsettled: str = ""
     """Why no movie or package can be made without another option. A preview shows the best guess."""
+    is_color_overridden: bool = field(default=False, compare=False)
 
     @property
     def size(self) -> tuple[int, int]:
@@ -122,7 +123,10 @@ class PictureDescription:
             "fields": overrides.fields,
         }
         changes = {name: value for name, value in given.items() if value}
-        return replace(self, **changes, assumed=self.assumed.difference(changes))  # type: ignore[arg-type]
+        changed = replace(self, **changes)  # type: ignore[arg-type]
+        return replace(
+            changed, assumed=self.assumed.difference(changes), is_color_overridden="color" in changes
+        )
 
     def check(self, name: object) -> None:
         if self.unsettled:
@@ -169,17 +173,8 @@ def square_size(size: tuple[int, int], aspect: Fraction) -> tuple[int, int]:
 
 def color_problem(color: ColorSpace | None, overrides: SourceOverrides) -> str:
     """Return why a source that is tagged with `color` needs an option. None stands for tags that are not supported."""
-    if overrides.colorspace:
-        return ""
-    if color is None:
+    if color is None and not overrides.colorspace:
         return marked(
             "its colour space is not supported. Name the one to use with --source-colorspace, such as srgb"
-        )
-    if color in color_spaces.HDR:
-        short = next(name for name, one in color_spaces.NAMED.items() if one == color)
-        return marked(
-            "it has a high dynamic range, and movies and packages do not. Export an SDR version, or convert "
-            "it with --source-colorspace {short} --view agx",
-            short=short,
         )
     return ""

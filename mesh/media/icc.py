@@ -15,7 +15,7 @@ from PIL import Image, ImageCms
 
 from mesh.media import ocio
 from mesh.media.color_spaces import SRGB, ColorSpace, Curve
-from mesh.media.views import Floats, interpolated, srgb_encoded
+from mesh.media.views import Floats, interpolated, srgb_decoded, srgb_encoded
 
 _POINTS = 52
 """The points of the table are five codes apart."""
@@ -38,13 +38,20 @@ def to_srgb(values: Floats, profile: bytes, *, is_deep: bool) -> Floats:
     """Convert values from 0 to 1."""
     if not is_deep:
         return _by_littlecms((values * 255 + 0.5).clip(0, 255).astype(np.uint8), profile)
-    if (ramps := _ramps(profile)) is not None:
-        codes = (values.clip(0, 1) * 65535 + 0.5).astype(np.uint16)
-        red, green, blue = (ramp.take(codes[..., channel], axis=0) for channel, ramp in enumerate(ramps))
-        black = ramps[0, 0]  # each ramp includes it
-        return srgb_encoded((red + green + blue - 2 * black).clip(0, 1))
+    if _ramps(profile) is not None:
+        return srgb_encoded(to_light(values, profile).clip(0, 1))
     table = _by_littlecms(_lattice(_POINTS), profile).reshape(-1, 3)
     return interpolated(values * (_POINTS - 1), table, _POINTS)
+
+
+def to_light(values: Floats, profile: bytes) -> Floats:
+    """Convert values from 0 to 1 to linear Rec.709. Only a matrix with curves keeps the colours outside that gamut."""
+    if (ramps := _ramps(profile)) is None:
+        return srgb_decoded(to_srgb(values, profile, is_deep=True))
+    codes = (values.clip(0, 1) * 65535 + 0.5).astype(np.uint16)
+    red, green, blue = (ramp.take(codes[..., channel], axis=0) for channel, ramp in enumerate(ramps))
+    black = ramps[0, 0]  # each ramp includes it
+    return np.asarray(red + green + blue - 2 * black, np.float32)
 
 
 @lru_cache(maxsize=8)

@@ -12,7 +12,7 @@ from OpenImageIO import ImageBufAlgo
 
 from mesh.media.color_spaces import HDR, NAMED, XYZ_TO_BT709, ColorSpace
 from mesh.media.errors import UnknownColorSpace
-from mesh.media.views import Floats, mixed
+from mesh.media.views import Floats, inverse, mixed
 from mesh.model.look import OcioView
 from mesh.render.ocio import OcioUnusable, checked
 from mesh.system.staging import staging_folder
@@ -20,8 +20,14 @@ from mesh.system.staging import staging_folder
 _STUDIO = "ocio://studio-config-latest"
 """The built-in configuration that has the colour spaces of cameras too."""
 _LINEAR_REC709, _DISPLAY_XYZ = "Linear Rec.709 (sRGB)", "CIE XYZ-D65 - Display-referred"
-_HDR_WHITE = 2.03
-"""The reference white of ITU-R BT.2408, in OpenColorIO's units of 100 cd/m²."""
+HDR_WHITE_NITS = 203
+"""The reference white of ITU-R BT.2408, in cd/m²."""
+_HDR_WHITE = HDR_WHITE_NITS / 100
+"""OpenColorIO counts a display's light in units of 100 cd/m²."""
+_ACES = "ocio://studio-config-v4.0.0_aces-v2.0_ocio-v2.5"
+_HDR_VIEW = ("Rec.2100-PQ - Display", "ACES 2.0 - HDR 1000 nits (Rec.2020)")
+_SDR_VIEW = ("sRGB - Display", "ACES 2.0 - SDR 100 nits (Rec.709)")
+_WIDE_SDR_VIEW = ("Display P3 - Display", "ACES 2.0 - SDR 100 nits (P3 D65)")
 
 
 def to_light(values: Floats, name: str) -> Floats:
@@ -33,6 +39,23 @@ def to_light(values: Floats, name: str) -> Floats:
         return _converted(values, space, _LINEAR_REC709, _STUDIO)
     white = _HDR_WHITE if any(space == one.name for one in HDR) else 1.0
     return mixed(_converted(values, space, _DISPLAY_XYZ, _STUDIO) / white, XYZ_TO_BT709)
+
+
+def from_light(light: Floats, color: ColorSpace) -> Floats:
+    """Convert linear Rec.709 to one of the HDR colour spaces. The values can be outside the range from 0 to 1."""
+    xyz = mixed(light * np.float32(_HDR_WHITE), inverse(XYZ_TO_BT709))
+    return _converted(xyz, _DISPLAY_XYZ, color.name, _STUDIO)
+
+
+def tone_mapped(light: Floats, *, is_wide: bool) -> Floats:
+    """Convert the light of an HDR display to that of a standard one, whose gamut is P3 if it `is_wide`."""
+    pq = _buffer(from_light(light, NAMED["pq"]).clip(0, 1))
+    scene = ImageBufAlgo.ociodisplay(
+        pq, *_HDR_VIEW, "ACES2065-1", inverse=True, colorconfig=_ACES, nthreads=1
+    )
+    display, view = _WIDE_SDR_VIEW if is_wide else _SDR_VIEW
+    shown = ImageBufAlgo.ociodisplay(scene, display, view, "ACES2065-1", colorconfig=_ACES, nthreads=1)
+    return to_light(_pixels(shown, _ACES), display)
 
 
 def light_by_profile(values: Floats, profile: bytes) -> Floats | None:

@@ -92,6 +92,8 @@ class ViewTransform:
     """Replaces `view`. Its configuration is built in, or is a file in the scene folder."""
     ocio_digest: Annotated[str, AtMost(64)] = added("", Feature.SOURCE_TAGS)
     """A hash of that file and its lookup tables."""
+    display_space: Annotated[str, AtMost(200)] = added("", Feature.COLOR)
+    """The name of the colour space that `table` or `ocio` converts to, unless that is sRGB or BT.709."""
 
     @property
     def files(self) -> tuple[str, ...]:

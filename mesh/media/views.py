@@ -12,7 +12,7 @@ from itertools import product
 from typing import Any
 
 import numpy as np
-from numpy.typing import NDArray
+from numpy.typing import ArrayLike, NDArray
 
 from mesh.media.settings import ViewTransform
 from mesh.render.views import display_light, exposed, strips
@@ -41,6 +41,14 @@ def mixed(pixels: NDArray[Any], matrix: Iterable[Iterable[float]]) -> Floats:
     """Apply a colour matrix without BLAS, whose sums differ among processors."""
     first, second, third = np.moveaxis(pixels, -1, 0)
     return np.stack([first * a + second * b + third * c for a, b, c in matrix], axis=-1)
+
+
+def inverse(matrix: ArrayLike) -> list[list[float]]:
+    """Invert a colour matrix without LAPACK, for the same reason."""
+    rows = np.asarray(matrix)
+    cofactors = np.cross(rows[[1, 2, 0]], rows[[2, 0, 1]])
+    inverted: list[list[float]] = (cofactors.T / (rows[0] * cofactors[0]).sum()).tolist()
+    return inverted
 
 
 def srgb_encoded(light: Floats) -> Floats:

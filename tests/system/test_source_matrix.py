@@ -12,9 +12,10 @@ from PIL import Image, PngImagePlugin
 from mesh.media.description import NO_OVERRIDES, Alpha, FieldOrder, SignalRange, SourceOverrides
 from mesh.media.display import show_file, show_movie
 from mesh.media.encoding import encode_segment, join
-from mesh.media.errors import UnsettledSource, UnusableMovie
+from mesh.media.errors import UnusableMovie
 from mesh.media.frames import read_frame
 from mesh.media.movie_frames import MovieReader, read_timeline
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.settings import ViewTransform, settings_for
 from mesh.packages.encoding.frames import FrameEncoder
 from mesh.packages.settings import ImfSettings
@@ -330,15 +331,14 @@ def test_an_avi_with_b_frames_is_read_in_the_order_of_display(tmp_path):
     assert [round(reader.read(index).pixels.mean() / 65535 * 15) for index in order] == order
 
 
-def test_an_hdr_movie_is_refused_with_the_option_that_converts_it(tmp_path):
+def test_an_hdr_movie_is_read_as_light_if_an_override_names_it(tmp_path):
     power = (light_in(charts.REC2020) * 203 / 10_000) ** 0.1593017578125
     pq = ((0.8359375 + 18.8515625 * power) / (1 + 18.6875 * power)) ** 78.84375
     tags = (
         "-vf scale=out_color_matrix=bt2020 -colorspace bt2020nc -color_primaries bt2020 -color_trc smpte2084"
     )
     path = by_ffmpeg(tmp_path / "a.mkv", f"{tags} -c:v ffv1 -pix_fmt yuv444p12le", pq * 255 / 256)
-    with pytest.raises(UnsettledSource, match=r"high dynamic range.*--source-colorspace pq "):
-        read_timeline(path)
+    assert movie_frame(path).own_space is OutputSpace.PQ
     assert (
         charts.error(movie_frame(path, overrides=SourceOverrides("pq")).shown(keep_alpha=False)) <= TOLERANCE
     )
@@ -369,8 +369,7 @@ def test_each_of_several_joined_clips_is_read_by_its_own_tags(tmp_path):
         data=b"".join(one.read_bytes() for one in clips),
     )
     assert max(charts.error(movie_frame(path, index).pixels) for index in (0, 1)) <= TOLERANCE
-    with pytest.raises(UnsettledSource, match=r"frame 3.*high dynamic range"):
-        movie_frame(path, 2)
+    assert movie_frame(path, 2).own_space.is_hdr
 
 
 @pytest.mark.parametrize(
