@@ -13,6 +13,7 @@ from typing import Annotated
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.codecs import AUDIO_CODECS, ENCODERS, EXTENSIONS, AudioCodec, Container, VideoCodec
 from mesh.media.errors import BadFrameRate, BadMovieExtension, BadMovieSize, UnknownPreset
+from mesh.media.hdr_metadata import MasteringDisplay
 from mesh.model.bounds import AtMost, Range
 from mesh.model.extensible import added
 from mesh.model.features import Feature
@@ -93,7 +94,10 @@ class ViewTransform:
     ocio_digest: Annotated[str, AtMost(64)] = added("", Feature.SOURCE_TAGS)
     """A hash of that file and its lookup tables."""
     display_space: Annotated[str, AtMost(200)] = added("", Feature.COLOR)
-    """The name of the colour space that `table` or `ocio` converts to, unless that is sRGB or BT.709."""
+    """The colour space of the renderer's display, unless that is sRGB or BT.709. `table` converts to it, and the
+    renderer's images are in it even if their format has no tag for that."""
+    mastering: MasteringDisplay | None = added(None, Feature.COLOR)
+    """The HDR monitor that the source names."""
 
     @property
     def files(self) -> tuple[str, ...]:
