@@ -15,8 +15,6 @@ from mesh.system.real_paths import real_path
 
 NEEDED = (State.MISSING, State.STALE)
 
-_NEW = "not rendered yet"
-
 
 class ShotWork:
     def __init__(
@@ -58,10 +56,11 @@ class ShotWork:
         self.holders = list(dict.fromkeys(file.receipt.job for file in current if file.receipt))
         """The jobs that have written the current files."""
         self.reasons = [file.reason for file in states if file.state in NEEDED and file.reason][:1]
+        self._is_new = self.needed == set(job.scene.frames) and not any(file.receipt for file in states)
         if self.needed and not self.reasons:
-            is_new = self.needed == set(job.scene.frames) and not any(file.receipt for file in states)
             verb = "is" if len(self.needed) == 1 else "are"
-            self.reasons = [_NEW if is_new else f"{frames_in_words(self.needed)} {verb} missing"]
+            missing = f"{frames_in_words(self.needed)} {verb} missing"
+            self.reasons = ["not rendered yet" if self._is_new else missing]
 
     @property
     def outputs(self) -> list[Path]:
@@ -94,7 +93,7 @@ class ShotWork:
         self.needed -= frames
         self._due |= frames if is_due else set()
         is_rendered = not self.needed and all(entry.job.state is JobState.DONE for entry in self.continued)
-        if is_rendered and self.reasons == [_NEW]:
+        if is_rendered and self._is_new and not self.is_stale:
             self.reasons = ["rendered, but not written yet"]
 
     def overtake(self, frames: set[int], reason: str) -> None:
