@@ -220,6 +220,14 @@ def test_an_unfinished_job_counts_while_it_owns_the_name_of_any_frame(taken, fra
     assert shot.history().frames == frames
 
 
+@pytest.mark.parametrize(("brought", "numbers"), [(1, [1, None]), (2, [1, 2])])
+def test_a_job_from_another_shot_keeps_its_number_only_if_that_is_free(brought, numbers):
+    shot = first().submit("b", brought, "1-4", scene="of another shot")
+    recipe = replace(shot.takes["b"].recipe, folder="/film/tests", version=VersionTag("other", brought))
+    shot.takes["b"] = replace(shot.takes["b"], recipe=recipe)
+    assert [version.number for version in status_of(shot.history()).versions] == numbers
+
+
 def found(action: UpdateAction, **changes) -> ShotFinding:
     return ShotFinding(ShotPlan("shot", action, "the reason", **changes), checked_ms=1)
 

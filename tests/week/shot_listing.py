@@ -117,7 +117,6 @@ def numbers_stay(studio: Studio, rows: Iterable[dict]) -> Iterator[str]:
 
 
 def numbers_differ(row: dict) -> Iterator[str]:
-    """This holds only if each job was submitted for this shot. One that is given another destination brings its number along."""
     numbered = [version for version in row["versions"] if version["number"] is not None]
     if len({version["number"] for version in numbered}) != len(numbered):
         yield f"two versions of {row['name']} have the same number: {numbered}"

@@ -39,7 +39,7 @@ def check_shots(studio: Studio) -> None:
         pattern = row["destination"].removeprefix(f"{studio.folder}/") + ".png"
         listed.add(address := (row["name"], _without_version(pattern)))
         if jobs := shots.get(address):
-            violations += numbers_differ(row) if _is_plain(jobs) else ()
+            violations += numbers_differ(row) if _were_planned_here(jobs) else ()
             violations += _state_is_true(studio, row, pattern, jobs)
             violations += _jobs_write_here(studio, row, address, jobs)
             violations += _activity_is_true(studio.model, row, jobs)
@@ -71,12 +71,14 @@ def _shots(model: Model) -> dict[Address, list[Job]]:
     return shots
 
 
+def _were_planned_here(jobs: Sequence[Job]) -> bool:
+    """Whether the artist has submitted each job, and with a destination."""
+    return all(job.machine == DESK and job.request.mode != DETACH for job in jobs)
+
+
 def _is_plain(jobs: Sequence[Job]) -> bool:
     """Whether the artist has submitted each job with the destination that it still has."""
-    return all(
-        job.machine == DESK and job.request.mode != DETACH and job.output.pattern == job.request.pattern
-        for job in jobs
-    )
+    return _were_planned_here(jobs) and all(job.output.pattern == job.request.pattern for job in jobs)
 
 
 def _was_removed_without_files(studio: Studio, address: Address, jobs: Sequence[Job]) -> bool:

@@ -55,6 +55,13 @@ class Take:
         return self.status is not None and self.status.is_request
 
     @property
+    def is_redirected(self) -> bool:
+        """Whether it was given another destination than the one that it was planned for."""
+        if self.recipe is None or self.request is None:
+            return False
+        return (self.folder, self.stem) != (self.recipe.folder, self.request.stem)
+
+    @property
     def submitted_ms(self) -> int:
         if self.status is not None:
             return self.status.submitted_ms

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from dataclasses import replace
 from typing import NamedTuple
 
 from mesh.jobs.results.outputs import name_key
@@ -28,10 +29,12 @@ class Version:
     """The frames whose files it has written last, in any version folder."""
     coming: Mapping[int, Take]
     """The frames that it is going to write, each with the job or request that does so."""
+    is_numbered: bool = True
+    """False if it has brought its number from another shot, and this shot has that number already."""
 
     @property
     def number(self) -> int | None:
-        return self.tag.number if self.tag else None
+        return self.tag.number if self.tag and self.is_numbered else None
 
     @property
     def is_request(self) -> bool:
@@ -286,9 +289,21 @@ def _versions(
         )
         for group in _grouped(takes)
     ]
+    versions = list(_without_repeated_numbers(versions))
     # A cancelled job of an old version must not make that version the last.
     places = {take.id: (take in standing, at) for at, take in enumerate(takes)}
     return tuple(sorted(versions, key=lambda version: max(places[take.id] for take in version.takes)[1]))
+
+
+def _without_repeated_numbers(versions: Sequence[Version]) -> Iterator[Version]:
+    """A number stays with the version that was planned for this shot, or else with the first that has brought it."""
+    brought = {version for version in versions if any(take.is_redirected for take in version.takes)}
+    used = {version.number for version in versions if version not in brought}
+    for version in versions:
+        yield (
+            replace(version, is_numbered=False) if version in brought and version.number in used else version
+        )
+        used.add(version.number)
 
 
 def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
