@@ -72,8 +72,6 @@ class Film(Studio):
         """The files that were written after a backup of the data folder that has been restored since."""
         self.is_just_moved = False
         """Until the next update, only the job file leads to the project's new place."""
-        self.moved_leftovers: dict[str, object] = {}
-        """The files of no shot that have moved with the project. An update recognises only the copies that it asks for."""
         self.lights = Lights(self)
         for name in self.versions:
             self.save_source(name)
@@ -142,8 +140,6 @@ class Film(Studio):
         self.folder = self.folder.rename(f"{self.folder}-moved")
         self.is_just_moved = True
         self.lights.note_move()
-        current = {path for shot in self.shots.values() for path in shot.files}
-        self.moved_leftovers = {path: held for path, held in self.files().items() if path not in current}
         self.asked.clear()
         self.backups.clear()
 

@@ -153,11 +153,7 @@ def update_is_a_clean_render(
                 is_whole = all(one in before for one, its in shot.files.items() if its == frame)
                 yield from [f"{path} was current, but was rendered again: {report['reason']}"] * is_whole
         tail = shot.path(shot.length + 1)
-        if (
-            after.get(tail) not in (None, film.moved_leftovers.get(tail))
-            and tail not in film.foreign
-            and not left
-        ):
+        if tail in after and tail not in film.foreign and not left:
             yield f"the old tail of {name} is not named"
         depends = shot.plate and (shot.plate not in reports or reports[shot.plate]["stays_stale"])
         if report["stays_stale"] != is_stale and not depends and not (left and len(shot.files) > shot.length):

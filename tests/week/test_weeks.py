@@ -273,6 +273,13 @@ FILMS = {
         cut(shot="yard", length=3)
         update(only="yard")
         move_project(paused="")""",
+    "moved_cut_frames": """
+        update(only="hall")
+        cut(shot="hall", length=3)
+        update(only="hall")
+        cut(shot="hall", length=2)
+        update(only="hall")
+        move_project(paused="")""",
     "moved_project": """
         update(only="yard")
         move_project(paused="yard")""",

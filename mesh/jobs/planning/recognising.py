@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import hashlib
 import os
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Container, Iterable, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import replace
 from mmap import ACCESS_READ, mmap
@@ -28,7 +28,7 @@ from mesh.jobs.results.freshness import in_copied_project
 from mesh.jobs.results.line_log import LineLog
 from mesh.jobs.results.outputs import OutputPattern, name_key
 from mesh.jobs.results.ownership import Owners
-from mesh.jobs.results.receipts import newest_in, real_file, with_digest
+from mesh.jobs.results.receipts import FileReceipt, newest_in, real_file, with_digest
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 from mesh.model.features import Feature
 from mesh.model.look import Look
@@ -54,17 +54,7 @@ def recognise_copies(
     for path, name in names.items():
         receipt = with_digest(log, name, records.digest(path))
         if receipt is not None and (recipe := records.recipe(receipt.job)) is not None:
-            copy = copies[receipt.job] = hashlib.sha256(os.fsencode(receipt.job + folder)).hexdigest()
-            if records.recipe(copy) is None:
-                origin = recipe.copied_from or recipe.folder
-                recipe = _with_copied_frames(recipe, folder) if recipe.shot else recipe
-                # Its request names the original's files. The update records its own.
-                recipe = replace(recipe, folder=folder, scan={}, copied_from=origin, request=None)
-                if recipe.version and recipe.version.number in _numbers_in(records, folder, recipe.name):
-                    recipe = replace(recipe, version=None)
-                records.save(copy, recipe)
-                if stored := records.summaries.stored_scene(receipt.job):
-                    records.summaries.record_stored(copy, stored)
+            copy = copies[receipt.job] = _copy_of_job(records, receipt.job, recipe, folder)
             found.append((path, receipt._replace(job=copy)))
     adopted = {name_key(path) for path, _ in found}
     # Only a result names some files, and they may have been lost on the way.
@@ -75,7 +65,45 @@ def recognise_copies(
         if name_key(path) not in adopted and has_moved_here:
             digest = receipt.digest if records.digest(path) == receipt.digest else ""
             found.append((file, receipt._replace(job=copies[receipt.job], digest=digest)))
+    if copies:
+        named = {name_key(real_file(path)) for path, _ in found}
+        found += _other_files(records, shot, folder, log, named)
     records.receipts.add(folder, found)
+
+
+def _copy_of_job(records: Records, job: str, recipe: JobRecipe, folder: str) -> str:
+    """Return the ID of the job that stands for `job` in `folder`, and give it a recipe if it has none."""
+    copy = hashlib.sha256(os.fsencode(job + folder)).hexdigest()
+    if records.recipe(copy) is None:
+        origin = recipe.copied_from or recipe.folder
+        recipe = _with_copied_frames(recipe, folder) if recipe.shot else recipe
+        # Its request names the original's files. The update records its own.
+        recipe = replace(recipe, folder=folder, scan={}, copied_from=origin, request=None)
+        if recipe.version and recipe.version.number in _numbers_in(records, folder, recipe.name):
+            recipe = replace(recipe, version=None)
+        records.save(copy, recipe)
+        if stored := records.summaries.stored_scene(job):
+            records.summaries.record_stored(copy, stored)
+    return copy
+
+
+def _other_files(
+    records: Records, shot: str, folder: str, log: LineLog, named: Container[str]
+) -> Iterator[tuple[str, FileReceipt]]:
+    """The files of the shot's other jobs that came along, such as frames that were cut, unless they are `named` already.
+
+    Their receipts have no digest. So an update names them, but they are not read and do not count as the shot's frames.
+    """
+    for name, receipt in newest_in(log):
+        recipe = records.recipe(receipt.job)
+        if recipe is None or recipe.name != shot or recipe.shot:
+            continue
+        path = real_file(file := os.path.join(folder, name))
+        if name_key(path) in named or records.receipts.own(path) or not os.path.exists(path):
+            continue
+        newest = records.receipts.newest(path)
+        if newest is None or newest.job == receipt.job:  # a shared volume's receipts move with the folder
+            yield file, receipt._replace(job=_copy_of_job(records, receipt.job, recipe, folder), digest="")
 
 
 def _with_copied_frames(movie: JobRecipe, folder: str) -> JobRecipe:

@@ -230,11 +230,11 @@ def with_digest(log: LineLog, name: str, digest: str) -> FileReceipt | None:
     return next((receipt for receipt in _receipts(log, name_key(name)) if receipt.digest == digest), None)
 
 
-def newest_in(log: LineLog, jobs: Container[str]) -> Iterator[tuple[str, FileReceipt]]:
-    """Yield each name that one of these jobs has in a log, with the newest such receipt."""
+def newest_in(log: LineLog, jobs: Container[str] | None = None) -> Iterator[tuple[str, FileReceipt]]:
+    """Yield each name that one of these jobs, or else any job, has in a log, with the newest such receipt."""
     for name in filter(is_below, log.names()):
         history = _receipts(log, name, with_kept=True)
-        if receipt := next((one for one in history if one.job in jobs), None):
+        if receipt := next((found for found in history if jobs is None or found.job in jobs), None):
             yield name, receipt
 
 
