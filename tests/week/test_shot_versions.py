@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import shutil
 import sys
 from contextlib import closing
@@ -117,3 +118,72 @@ def test_a_shot_whose_command_has_gone_is_not_called_unrendered(film):
         "stale",
         f"rendered, but not written yet; continues job {job.short}",
     )
+
+
+def own_rows(film):
+    return {
+        row["name"]: row for row in listed_shots(film) if row["destination"].startswith(f"{film.folder}/")
+    }
+
+
+@pytest.mark.parametrize("is_named", [True, False])
+def test_a_shot_that_was_removed_from_a_watched_file_is_compared_with_its_recorded_options(film, is_named):
+    def save(*shots, more=""):
+        text = film.job_file(film.shots[shot] for shot in shots)
+        text = text if is_named else re.sub(r"(?m)^name = .*\n", "", text)
+        film.save("job.toml", f"update = true\n{text}{more}")
+
+    def states():
+        return {name: (row["state"], bool(row["film"])) for name, row in own_rows(film).items()}
+
+    save("hall", "van")
+    until(film, lambda: states() == {"hall": ("up-to-date", True), "van": ("up-to-date", True)})
+
+    save("hall", more="priority = 3\n")
+    assert states() == {"hall": ("unchecked", True), "van": ("up-to-date", False)}
+    edit(film, "van")
+    assert states()["van"] == ("stale", False)
+
+
+@pytest.mark.parametrize("is_edited", [True, False])
+def test_cut_frames_are_still_named_after_their_project_has_moved(film, is_edited):
+    film.set_length("hall", 3)
+    assert submit(film, ["hall"], "--update")[0] == 0
+    film.set_length("hall", 2)
+    if is_edited:
+        edit(film, "hall")
+    assert "hall.0003.png" in submit(film, ["hall"], "--update")[1]
+    assert hall(film)["frames"] == "1-2"
+    settle(film)
+
+    film.move()
+
+    for _ in range(2):
+        code, output = submit(film, ["hall"], "--update")
+        assert (code, "hall: up to date" in output, "hall.0003.png" in output) == (0, True, True), output
+    assert (hall(film)["state"], hall(film)["frames"]) == ("up-to-date", "1-2")
+
+
+def test_a_shot_that_is_cut_back_to_the_frames_of_its_first_job_is_short_again(film):
+    for length in (3, 2):
+        film.set_length("hall", length)
+        file = film.save("film.toml", film.job_file([film.shots["hall"]]))
+        succeed(film, "submit", file, "--update")
+    settle(film)
+
+    file.unlink()
+
+    assert (hall(film)["state"], hall(film)["frames"]) == ("up-to-date", "1-2")
+
+
+def test_a_dry_run_refuses_a_version_of_a_template_that_no_node_has(film):
+    config = film.client(DESK).paths.config_file
+    before, table = config.read_text(), "[engines.command.paint]\n"
+    config.write_text(before.replace(table, f'{table}version = "2"\n'))
+    try:
+        code, output = submit(film, ["van"], "--dry-run")
+    finally:
+        config.write_text(before)
+
+    assert code != 0
+    assert "asks for paint 2" in output

@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Container, Iterable, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import replace
+from glob import has_magic
 from itertools import chain
 from pathlib import Path
 from typing import Self
@@ -150,7 +151,7 @@ class ShotCheck:
             return "unread"
 
     def _rows_of_changed_film(self, file: str, shots: Sequence[ShotHistory]) -> list[_Row]:
-        """A watched file is somebody else's, so only its watcher may follow it."""
+        """A watched file is somebody else's, so only its watcher may follow it. The shots that it has lost get no row."""
         requests = (take.request for shot in shots for take in shot.standing if take.request)
         is_watched = any(
             request.origin and request.film and request.film.file == file for request in requests
@@ -164,6 +165,9 @@ class ShotCheck:
                 rows = self._film_rows(Path(file), mistakes := Mistakes())
                 mistakes.tell()
                 return rows
+            if is_watched:
+                entries = parse_job_file(Path(file), read_job_file(Path(file)), lambda _warning: None)
+                shots = [shot for shot in shots if any(_may_state(entry, shot) for entry in entries)]
         except MeshError as error:
             refusal = _refusal(error)
             finding = refusal if refusal.is_unreachable else replace(finding, details=refusal.details)
@@ -246,6 +250,17 @@ class ShotCheck:
         elif prepared and prepared.lacking and not (update.waits_for or update.waits_on_farm):
             found = _refusal(self._drives.behind(prepared.lacking[0]) or prepared.lacking[0])
         return replace(found, frames=job.scene.frames, film=job.spec.film, destination=destination)
+
+
+def _may_state(entry: JobEntry, shot: ShotHistory) -> bool:
+    """Whether an entry can be the shot's, judged by its text alone. If in doubt, it can."""
+    name = "".join(entry.texts("name"))
+    if name and not shot.name.startswith(f"{name}-"):  # in a batch, the name is a prefix
+        return name == shot.name
+    files = {os.path.basename(file) for file in entry.texts("file")}
+    paths = (path for take in shot.takes if take.recipe for path in take.recipe.scene_paths)
+    scenes = set(map(os.path.basename, paths))
+    return not (files and scenes) or any(has_magic(file) or file in scenes for file in files)
 
 
 def _as_compared(history: ShotHistory, job: PlannedJob) -> ShotHistory:

@@ -147,8 +147,26 @@ def _recorded_fields(job: PlannedJob) -> dict[str, Json]:
 
 def record_request(job: PlannedJob, update: ShotUpdate, records: Records) -> None:
     """An update that renders nothing may still have shortened the shot, or moved it within its job file."""
-    if update.alike:
-        records.set_request(update.alike, shot_request(job), _tag_of(update.alike, records))
+    if not update.alike:
+        return
+    request = shot_request(job)
+    is_changed = any(recipe and recipe.request != request for recipe in map(records.recipe, update.alike))
+    if is_changed and request.is_whole and not update.other_entries:
+        records.set_request(_jobs_of_cut_frames(job, update, records), request, None)
+    records.set_request(update.alike, request, _tag_of(update.alike, records))
+
+
+def _jobs_of_cut_frames(job: PlannedJob, update: ShotUpdate, records: Records) -> list[str]:
+    """The jobs of today's version that hold none of the requested frames. If one is the newest, its request states the shot."""
+    folder = update.recipe.folder
+    history = ShotLoader(records, ()).at(job.name, folder, job.pattern.stem)
+    versions = set(map(history.version_of, update.alike))
+    return [
+        take.id
+        for take in history.standing
+        if take.request and take.folder == folder and take.id not in update.alike
+        if history.version_of(take.id) in versions
+    ]
 
 
 def version_tag(
