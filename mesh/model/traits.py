@@ -5,6 +5,7 @@ They are stored in the manifest, so that every node plans the job in the same wa
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from dataclasses import replace
 from typing import Annotated
 
@@ -30,6 +31,14 @@ Side = Annotated[int, Range(1, 1 << 16)]
 FRAME_IN_MEMORY = 1 << 30
 """The size in bytes of the largest frame that is assembled in memory. Larger frames are assembled on the
 output disk: 16384 x 16384 pixels take 15 GB."""
+
+PASSES_FILE = "*.passes.exr"
+"""The entry of `Picture.files` that holds a frame's render passes. It comes last, and is never the frame's image."""
+
+
+def without_passes(files: Sequence[str]) -> tuple[str, ...]:
+    """Return the entries of `Picture.files` that show the frame: its image, or one image for each view."""
+    return (*files[:1], *(file for file in files[1:] if file != PASSES_FILE))
 
 
 def ending_of(file: str) -> str:

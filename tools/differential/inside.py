@@ -23,7 +23,7 @@ from tools.differential import baking, on_card
 from tools.differential.choices.addons import disable_addons
 from tools.differential.choices.libraries import respell
 from tools.differential.recipes import Recipe, Slot, names_of, parse
-from tools.differential.shot import GONE, Shot
+from tools.differential.shot import GONE, Shot, set_format
 
 
 def try_fluids() -> dict[str, bool]:
@@ -88,6 +88,9 @@ def render(shot: Shot, output: Path, *, bake: bool) -> None:
     if shot.batch:
         shutil.rmtree(shot.folder)
         return
+    if shot.keeps_passes:
+        _render_with_passes(shot, output, bake=bake)
+        return
     shot.open()
     for override in shot.overrides:
         override()
@@ -106,6 +109,24 @@ def render(shot: Shot, output: Path, *, bake: bool) -> None:
     if (passes := shot.folder / "passes").exists():  # the farm keeps such folders beside the frames
         passes.rename(output / passes.name)
     shutil.rmtree(shot.folder)
+
+
+def _render_with_passes(shot: Shot, output: Path, *, bake: bool) -> None:
+    """Blender alone needs a second render for the passes, with multilayer EXR as the scene's format."""
+
+    def write_layers() -> None:
+        settings = shot.scene.render.image_settings
+        set_format(settings, "OPEN_EXR_MULTILAYER")
+        settings.color_depth, settings.exr_codec, settings.views_format = "32", "ZIP", "MULTIVIEW"
+
+    plain, layers = replace(shot, keeps_passes=False), output.with_name("layers")
+    untouched = shutil.copytree(shot.folder, output.with_name("for-layers"))
+    render(plain, output, bake=bake)
+    Path(untouched).rename(shot.folder)
+    render(replace(plain, overrides=[*shot.overrides, write_layers]), layers, bake=bake)
+    for frame in shot.frames:
+        (layers / f"shot.{frame:04}.exr").rename(output / f"shot.{frame:04}.passes.exr")
+    shutil.rmtree(layers)
 
 
 def make(names: list[str], project: str, folder: str) -> dict[str, object]:

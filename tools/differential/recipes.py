@@ -12,7 +12,7 @@ Step = Callable[[Shot], None]
 
 
 class Slot(Enum):
-    """The choices are applied in this order. The output has three slots, and the request has four."""
+    """The choices are applied in this order. The output has three slots, and the request has five."""
 
     WHAT = auto()
     FILES = auto()
@@ -24,6 +24,7 @@ class Slot(Enum):
     FRAMES = auto()
     OVERRIDE = auto()
     MODE = auto()
+    PASSES = auto()
     NODES = auto()
     PATHS = auto()
     CACHE = auto()

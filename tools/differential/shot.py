@@ -47,6 +47,8 @@ class Shot:
     batch: dict[str, Callable[[], None]] = field(default_factory=dict)
     """For each job of a batch, its folder and a further override."""
     output: str = "shot.####"
+    keeps_passes: bool = False
+    """Whether the request also asks for each frame as a multilayer EXR."""
     after_route: list[Callable[[], None]] = field(default_factory=list)
     """Changes to the shot's own scene and view layer, which a route may create anew."""
     remove_feature: Callable[[], None] = _disable_modifier

@@ -33,7 +33,8 @@ if TYPE_CHECKING:
 
 
 class NoRoomForPasses(MeshError):
-    """--file-format {format} cannot store passes. Remove either --file-format or --pass."""
+    """--file-format {format} cannot store passes. Add --keep-passes to get them in a separate file, or remove either --file-format or
+    --pass."""
 
     exit_code = ExitCode.USAGE
 
@@ -165,7 +166,11 @@ class Blender(Engine[Options]):
 
     def check(self, wish: Wish[Options]) -> tuple[MeshError, ...]:
         options = wish.options
-        if options.passes and options.file_format not in (None, FileFormat.LAYERS):
+        if (
+            options.passes
+            and not options.keep_passes
+            and options.file_format not in (None, FileFormat.LAYERS)
+        ):
             return (NoRoomForPasses(format=options.file_format.value),)
         if options.no_scripts and (options.allow_scripts or options.addons):
             return (ScriptsBothWays(),)

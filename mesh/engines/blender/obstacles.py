@@ -61,6 +61,11 @@ def device_features(facts: Any, options: Options) -> list[str]:
 
 def _without_remedy(facts: Any, options: Options) -> Iterator[str]:
     yield from facts["problems"]
+    if reason := facts.get("against_passes"):
+        yield marked(
+            "It has no passes, because {reason}. Change that, or render it without --keep-passes.",
+            reason=reason,
+        )
     if sentence := too_old(options):
         yield sentence
     foreign, (own, *others) = facts["foreign"], facts["renderers"]

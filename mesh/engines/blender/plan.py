@@ -55,7 +55,7 @@ from mesh.engines.scene_movie import MovieExport
 from mesh.engines.support.job_names import default_job_name
 from mesh.errors import MeshError, marked
 from mesh.model.frames import MAX_FRAMES, format_frames
-from mesh.model.traits import Picture
+from mesh.model.traits import PASSES_FILE, Picture
 from mesh.scenes.pack import listed
 from mesh.scenes.project import is_inside, project_of
 from mesh.system import locations
@@ -171,6 +171,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
     else:
         is_still = len(frames) == 1 and not (options.sampling or wish.to_bake)
         picture = _picture_on_cards(facts, options, is_still=is_still, whole=bool(whole) or options.no_split)
+    if options.keep_passes:
+        picture = replace(picture, files=(*picture.files, PASSES_FILE))
     is_newly_cut = picture.has_last_step and options.looked_by >= _CUT_SINCE_0_2
     options = replace(options, corrected=facts["corrected"] or is_newly_cut)
     if whole and len(frames) == 1 and not (is_small or options.sampling or options.no_split):
@@ -253,6 +255,8 @@ def _set_up(
     scene = Path(os.path.normpath(wish.scene.absolute()))
     wish = replace(wish, scene=inspection.in_place_of(scene, wish.snapshot) if wish.snapshot else scene)
     wish = replace(wish, options=replace(wish.options, sampling=sampling_mode(wish)))
+    if wish.live or wish.to_bake:  # these write no frames
+        wish = replace(wish, options=replace(wish.options, keep_passes=False))
     build = _build_for(wish.scene, wish)
     place = BuildLocation.read(build.place)
     colors = color_config(

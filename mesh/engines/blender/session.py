@@ -39,6 +39,7 @@ from mesh.engines.sandbox.gpu_cache import JOB_CACHE
 from mesh.engines.support.scene_view import NoRoomForView, SceneView
 from mesh.model.needs import CARD_KINDS
 from mesh.model.previews import UnitPhases
+from mesh.model.traits import PASSES_FILE
 from mesh.model.units import Unit
 from mesh.scenes.folder import scene_file
 from mesh.system import files as system_files
@@ -230,6 +231,7 @@ class BlenderSession(Session):
             "camera_lag": options.camera_lag,
             "first_frame": options.cuts.first if options.cuts else None,
             "persistent_data": False if options.no_persistent_data else forced,
+            "passes_file": PASSES_FILE if options.keep_passes else "",
         }
 
     def _load_from(self, view: SceneView, **arguments: object) -> Program:

@@ -152,7 +152,7 @@ class Options:
     passes: tuple[str, ...] = option(
         (),
         "Add a pass, such as depth, normal or cryptomatte-object. Can be repeated. "
-        "Frames are then written as multilayer EXR.",
+        "Frames are then written as multilayer EXR, unless you add --keep-passes.",
         flag="pass",
         metavar="NAME",
     )
@@ -274,6 +274,12 @@ class Options:
     reads that camera, because setting it has Blender evaluate the scene again in spite of Persistent Data."""
     cuts: CameraCuts | None = added(None, Feature.SCENE_CORRECTIONS)
     """It is set if `camera_lag` is, except for a progressive still."""
+    keep_passes: bool = option(
+        False,
+        "Also write a multilayer EXR with the scene's passes beside each frame, such as shot.0001.passes.exr. "
+        "The frames keep their format.",
+        feature=Feature.COLOR,
+    )
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""
@@ -303,6 +309,7 @@ class Options:
             "file_format": self.file_format and self.file_format.value,
             "size": size,
             "passes": self.passes,
+            "keep_passes": self.keep_passes,
             "view": self.view,
             "look": self.look,
             "exposure": self.exposure,

@@ -160,6 +160,26 @@ def progressive(shot: Shot) -> None:
     shot.arguments.append("--progressive")
 
 
+@choice(Slot.PASSES)
+def frames_only(_: Shot) -> None:
+    pass
+
+
+@choice(Slot.PASSES, avoids="scene_strip")
+def kept_passes(shot: Shot) -> None:
+    """The file has two passes, and the request adds one. Strips have no passes, so the farm refuses them."""
+
+    def turn_on(*names: str) -> None:
+        for layer in shot.scene.view_layers:
+            for name in names:
+                setattr(layer, f"use_pass_{name}", True)
+
+    turn_on("z", "normal")
+    shot.arguments += ["--keep-passes", "--pass", "diffuse-color"]
+    shot.overrides.append(partial(turn_on, "diffuse_color"))
+    shot.keeps_passes = True
+
+
 @choice(Slot.NODES)
 def one_node(shot: Shot) -> None:
     shot.arguments += ["--on", "local"]

@@ -112,6 +112,8 @@ class ChoiceCheck:
         chosen = _quoted(self._wishes["view_layers"])
         if writes_layers(self._scene):
             return f"the frames have the passes of {chosen}, but their Composite layer {_EMPTY}"
+        if self._wishes.get("keep_passes"):
+            return f"the passes files have {chosen}, but the frames themselves {_EMPTY}"
         if any(map(_has_data, inputs.used)):
             return f"only File Output nodes get {chosen}, so the frames themselves {_EMPTY}"
         if inputs.nodes and not inputs.used:

@@ -19,6 +19,7 @@ from .files import Scan
 from .frame_shape import file_size, garbles_strips, main_files
 from .frame_start import cut_frames
 from .identity import active_cameras, by_name, scene_name
+from .kept_passes import against_passes
 from .live_scene import inspect_live
 from .machine import device_of, of_cycles
 from .mirror import open_at_home
@@ -143,6 +144,7 @@ def look(
         "pieces": None if whole else about(shot_of(scene)),
         "whole": whole,
         "against_reuse": [*no_camera, *obstacles(scene)],
+        "against_passes": against_passes(scene) if wishes.get("keep_passes") else "",
         "movie": movie,
         "rate": scene.render.fps / scene.render.fps_base,
         "view": describe_view(scene),

@@ -22,8 +22,8 @@ from .datablocks import reachable, strips
 from .overrides import curves
 from .volumes import WINDOWS, translated
 
-_PICTURE, _NODES = "picture", "nodes"
-"""Folders for the picture, and for what nodes write."""
+_PICTURE, _PASSES, _NODES = "picture", "passes", "nodes"
+"""Folders for the picture, for its passes, and for what nodes write."""
 _ENDINGS = {
     "PNG": ".png",
     "JPEG": ".jpg",
@@ -179,6 +179,11 @@ def files_of(node: Any, left_out: Container[Any] = ()) -> Iterator[tuple[str, An
             )
 
 
+def passes_path(folder: str, name: str) -> str:
+    """Return where to save a frame's passes, so that `written` lists them as `name`. That name begins with a star."""
+    return os.path.join(folder, _PASSES, name.replace("*", "frame"))
+
+
 def written(folder: str) -> list[tuple[str, str]]:
     """Return each file below `folder` as its name relative to the user's output folder, and its path.
 
@@ -189,8 +194,9 @@ def written(folder: str) -> list[tuple[str, str]]:
         for name in sorted(names):
             path = os.path.join(place, name)
             kind, _, inside = os.path.relpath(path, folder).replace(os.sep, "/").partition("/")
-            found.append((re.sub(r"^frame-?\d*", "*", inside) if kind == _PICTURE else inside, path))
-    return sorted(found, key=lambda file: (not file[0].startswith("*"), file))
+            delivered = re.sub(r"^frame-?\d*", "*", inside) if kind in (_PICTURE, _PASSES) else inside
+            found.append((kind != _PICTURE, not delivered.startswith("*"), delivered, path))
+    return [(delivered, path) for *_, delivered, path in sorted(found)]
 
 
 def shown_in(scene: Any) -> list[Any]:

@@ -75,8 +75,15 @@ class ScriptedOutput:
         """Files that were written outside a complete render. The next frame delivers them."""
 
     @contextmanager
-    def rendering(self, frame: int, *, is_still: bool) -> Iterator[None]:
-        """Render one frame within this block. Raises RuntimeError."""
+    def rendering(
+        self, frame: int, write_extra: Callable[[], tuple[str, str]] | None = None, *, is_still: bool
+    ) -> Iterator[None]:
+        """Render one frame within this block. Raises RuntimeError.
+
+        `write_extra` is called when Blender has written the frame, before any script's handler. It writes a further file, and
+        returns its name and its path.
+        """
+        self._write_extra = write_extra
         self._paths.begin_frame(frame)
         self._frame, self._is_still, self._depth, self.files = frame, is_still, 0, []
         self._kept: dict[str, tuple[str, str]] = {}
@@ -173,6 +180,9 @@ class ScriptedOutput:
             tell("output", [path])
             with suppress(FileNotFoundError):  # the session reports that
                 self._kept[path] = name, self._gather(path, os.link)
+        if self._write_extra:
+            name, path = self._write_extra()
+            self._kept[path] = name, path
 
     def _leave(self) -> None:
         self._depth -= 1

@@ -21,7 +21,6 @@ _FORMATS = {
     "tiff": "TIFF",
     "webp": "WEBP",
     "exr": "OPEN_EXR",
-    "exr-layers": "OPEN_EXR_MULTILAYER",
 }
 _MOST_PERCENT = 32767
 
@@ -38,6 +37,7 @@ def settle(
     file_format: str | None = None,
     size: tuple[int, int] | None = None,
     passes: tuple[str, ...] = (),
+    keep_passes: bool = False,
     view: str = "",
     look: str = "",
     exposure: float | None = None,
@@ -68,12 +68,12 @@ def settle(
     if size and tuple(size) != size_of(chosen):
         _resize(chosen, size)
     add_passes(chosen, passes)
-    if passes and not writes_layers(chosen):
+    if passes and not (keep_passes or writes_layers(chosen)):
         file_format = "exr-layers"  # no other format can hold passes
-    if file_format:
+    if file_format == "exr-layers":
+        write_layers(chosen)
+    elif file_format:
         _write_as(chosen, _FORMATS[file_format])
-    if file_format == "exr-layers":  # lossless, so that later compositing gets the exact passes
-        chosen.render.image_settings.color_depth, chosen.render.image_settings.exr_codec = "32", "ZIP"
     set_colors(chosen, view, look, exposure)
     if composite_layer and len(view_layers) == 1:
         follow_layer(chosen, chosen.view_layers[view_layers[0]], followed)
@@ -178,6 +178,12 @@ def _resize(scene: Any, size: tuple[int, int]) -> None:
     if size_at(scene, percent) != tuple(size):
         (render.resolution_x, render.resolution_y), percent = size, 100
     render.resolution_percentage = percent
+
+
+def write_layers(scene: Any) -> None:
+    """Make Blender write multilayer EXR. It is lossless, so that later compositing gets the exact passes."""
+    _write_as(scene, "OPEN_EXR_MULTILAYER")
+    scene.render.image_settings.color_depth, scene.render.image_settings.exr_codec = "32", "ZIP"
 
 
 def _write_as(scene: Any, name: str) -> None:
