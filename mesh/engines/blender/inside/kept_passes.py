@@ -7,13 +7,15 @@ Blender's own names for the layers.
 from __future__ import annotations
 
 import os
+import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from typing import Any
 
 import bpy
 
 from .compositor_inputs import reads_render
+from .frame_shape import rendered_views
 from .outputs import compositing_nodes, compositors
 from .sequencer import is_sequence
 from .settle import write_layers
@@ -37,7 +39,8 @@ def against_passes(scene: Any) -> str:
 def _is_skipped_by_compositor(scene: Any) -> bool:
     trees = compositors(scene)
     for node in compositing_nodes(scene):
-        is_render_input = node.type == "GROUP_INPUT" and node.id_data in trees  # since 5.0
+        # Since 5.0, the compositor's own Group Input node stands for the render.
+        is_render_input = node.type == "GROUP_INPUT" and node.id_data in trees and node.outputs[0].is_linked
         if is_render_input or (reads_render(node) and (node.scene or scene) == scene):
             return False
     return bool(trees)
@@ -47,6 +50,8 @@ def save_passes(scene: Any, path: str) -> None:
     """Save the scene's last render, with all its view layers and views. Raises RuntimeError if Blender cannot write the file."""
     result = next(image for image in bpy.data.images if image.type == "RENDER_RESULT" and not image.library)
     os.makedirs(os.path.dirname(path), exist_ok=True)
+    if rendered_views(scene) and not result.is_multiview:
+        _load_views(result, scene, os.path.dirname(path))
     # Blender takes both the render and the format from the scene, so no other scene can supply the format.
     settings = scene.render.image_settings
     with _restoring_format(settings):
@@ -55,6 +60,13 @@ def save_passes(scene: Any, path: str) -> None:
         if _needs_single_part(scene):
             settings.use_exr_interleave = True
         result.save_render(path, scene=scene)
+
+
+def _load_views(result: Any, scene: Any, folder: str) -> None:
+    """Without a window, the image gets the render's views only when it is first saved. That save ignores the scene's
+    views format, and reports an error although it has written a file for each view."""
+    with tempfile.TemporaryDirectory(dir=folder) as unused, suppress(RuntimeError):
+        result.save_render(os.path.join(unused, "view"), scene=scene)
 
 
 def _needs_single_part(scene: Any) -> bool:
