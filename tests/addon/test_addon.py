@@ -227,6 +227,20 @@ def test_what_the_program_proposes_is_called_as_in_the_panel(tmp_path: Path, sen
     assert all(option in helped for option in SETTINGS)
 
 
+@pytest.mark.parametrize(
+    "refusal",
+    [
+        "This release has no option --keep-passes.",
+        "There is no option --keep-passes. Did you mean --keep-movie? See `mesh submit --help`.",
+    ],
+)
+def test_an_older_node_that_cannot_keep_passes_asks_for_an_upgrade(refusal: str) -> None:
+    shown = for_blender(answers.of_press({}, refusal))
+
+    assert "cannot keep passes. Turn off “Keep Passes”, or upgrade" in shown
+    assert (options_in(shown), with_commands(shown)[1]) == (["--keep-passes"], [])
+
+
 def test_an_option_is_renamed_only_outside_a_command(sent: Any) -> None:
     command = "`mesh submit a.blend --frame-timeout 12h --allow-missing`"
     assert for_blender(sent(f"Set --frame-timeout, or run {command}, or use --allow-missing")) == (

@@ -166,7 +166,7 @@ def machines():
     press("Update")
     wait(lambda: mesh.sent[0].is_over)
     facts["update"] = [mesh.sent[0].trouble, mesh.sent[0].job, mesh.sent[0].notes]
-    scene.render_mesh.reuse = False
+    scene.render_mesh.reuse, scene.render_mesh.keep_passes = False, True
     facts["unticked"] = scene.render_mesh.animation_words("")
     facts["untouched"] = bpy.data.scenes.new("other").render_mesh.animation_words("")
     return {**facts, "again": job, "last panel": unfolded()}

@@ -95,7 +95,7 @@ def test_the_checkboxes_mix_builds_and_reuse_frames(said):
     assert said["again"]["mix_builds"]
     assert (said["untouched"], said["unticked"]) == (
         ["--in-order"],
-        ["--no-reuse", "--in-order", "--mix-builds"],
+        ["--no-reuse", "--in-order", "--keep-passes", "--mix-builds"],
     )
     assert said["again"]["reuse_summary"] and said["again"]["reuse_summary"] in said["last panel"]
 

@@ -36,7 +36,7 @@ SAMPLE = {
         "zone missing_in_asset excluded object_info past_the_end other_format",
         "zone library_linked_twice decomposed_name one_frame other_camera",
         "camera_zone one_frame every_camera",
-        "leftovers h264 two_eyes ocio_variable reused",
+        "leftovers h264 two_eyes ocio_variable reused kept_passes",
         "keyframes ffv1 anamorphic every_second_frame",
         "driver h264 cropped ocio_built_in",
         "python_driver missing_references side_by_side ocio_search_list one_frame",

@@ -6,7 +6,7 @@ import os
 import bpy
 
 from . import session, ticks
-from .option_names import SETTINGS
+from .option_names import FOR_OTHER_FILES, SETTINGS
 from .widgets import SubPanel, write
 from .words import counted
 
@@ -61,6 +61,9 @@ class RENDER_MESH_OT_add_files(bpy.types.Operator):
         SETTINGS["--allow-missing"], "Render even if textures or other files are missing"
     )
     allow_outside: _checkbox(SETTINGS["--allow-outside"], "Also upload files outside their project folders")
+    keep_passes: _checkbox(
+        FOR_OTHER_FILES["--keep-passes"], "Also write a multilayer EXR with the passes beside each frame"
+    )
 
     @classmethod
     def poll(cls, _context: bpy.types.Context) -> bool:
@@ -78,7 +81,7 @@ class RENDER_MESH_OT_add_files(bpy.types.Operator):
             self.report({"ERROR"}, "Select at least one .blend file")
             return {"CANCELLED"}
         words = [*(os.path.join(folder, name) for name in names), *context.scene.render_mesh.machine_words()]
-        words += [option for option in SETTINGS if getattr(self, option[2:].replace("-", "_"))]
+        words += [option for option in FOR_OTHER_FILES if getattr(self, option[2:].replace("-", "_"))]
         words += ["--scene-output", "--in-order", "--overwrite" if self.overwrite else "--update"]
         name = counted(len(names), "file") if names[1:] else os.path.splitext(names[0])[0]
         try:

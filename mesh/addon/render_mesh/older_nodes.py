@@ -17,6 +17,11 @@ _LIBRARIES_LINE = re.compile(
     r'To allow such library folders for every scene, add this line at the top of .*?: libraries = \[(".*?")\]'
 )
 """Releases that ignore the add-on's list word it differently, so their advice is shown as it is."""
+_UNKNOWN_PASSES = re.compile(r"(?:This release has|There is) no option --keep-passes\..*")
+_UPGRADE_FOR_PASSES = (
+    "This machine still runs an older release of the farm, which cannot keep passes. Turn off --keep-passes, "
+    "or upgrade: press “Stop the Farm on This Machine” and then “Start Again”."
+)
 _INVITES = {
     r"creates the mesh and runs `[^`]+`": "friend-invites",
     r"run `mesh invite --at PUBLIC_ADDRESS:(?P<port>\d+)`": "invite-at-public",
@@ -37,6 +42,7 @@ def message(text: str) -> Message:
     """Find the options and commands in a text of such a node, or of its program."""
     advice = r"To allow them for every scene, add \1 under “Library Folders” in this add-on's preferences."
     text = _LIBRARIES_LINE.sub(advice, text)
+    text = _UNKNOWN_PASSES.sub(_UPGRADE_FOR_PASSES, text)
     parts: list[Part] = []
     end = 0
     for found in _MENTION.finditer(text):

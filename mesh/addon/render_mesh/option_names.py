@@ -12,7 +12,8 @@ SETTINGS = {
     "--allow-missing": "Allow Missing Files",
     "--allow-outside": "Allow Outside Files",
 }
-CHECKBOXES = {**SETTINGS, "--progressive": "Progressive"}
+FOR_OTHER_FILES = {**SETTINGS, "--keep-passes": "Keep Passes"}
+CHECKBOXES = {**FOR_OTHER_FILES, "--progressive": "Progressive"}
 UPDATE = "Update"
 LIBRARIES = "Library Folders"
 ON_PROCESSORS = "--device cpu"
@@ -55,8 +56,8 @@ def _worded(part: Part) -> Part:
 def for_file_browser(text: str) -> Message:
     """The panel's checkboxes do not apply to other files, so their messages must not offer them."""
     return Message(
-        {"text": f"{SETTINGS[part['option']]} in the file browser"}
-        if part.get("option") in SETTINGS
+        {"text": f"{FOR_OTHER_FILES[part['option']]} in the file browser"}
+        if part.get("option") in FOR_OTHER_FILES
         else part
         for part in parts_of(text)
     )

@@ -101,6 +101,7 @@ class RENDER_PT_mesh_options(SubPanel, bpy.types.Panel):
             column.prop(settings, "save_first")
         column.prop(settings, "wait")
         column.prop(settings, "reuse")
+        column.prop(settings, "keep_passes")
         for option in SETTINGS:
             column.prop(*checkbox(context.scene, option))
         column.prop(settings, "mix_builds")

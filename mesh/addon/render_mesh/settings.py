@@ -142,6 +142,10 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         name="Reuse Unchanged Frames",
         description="Render Animation takes the frames that your changes have not affected from an earlier job",
     )
+    keep_passes: bpy.props.BoolProperty(
+        name="Keep Passes",
+        description="Render Animation also writes a multilayer EXR with the scene's passes beside each frame",
+    )
     mix_builds: bpy.props.BoolProperty(
         name="Mix Builds",
         description=(
@@ -191,6 +195,7 @@ class RenderMeshSettings(bpy.types.PropertyGroup):
         controls += [f"--name={self.job_name.strip()}"] if self.job_name.strip() else []
         controls += ["--new-version"] if self.new_version else []
         controls += ["--in-order"] if self.in_order else []
+        controls += ["--keep-passes"] if self.keep_passes else []
         return [*reuse, *controls, *["--mix-builds"] * self.mix_builds, *self.package_words(output)]
 
     def package_words(self, output):

@@ -32,6 +32,7 @@ _HARMLESS = re.compile(
       ^(WARN\ (gpu|bpy\.rna|rna)|\w*\ (gpu\.debug|ghost|sound|audio|wm|ui))\b  # drivers, devices and the interface
     | region\ type\ \d+\ missing | written\ by\ newer\ Blender | Not\ freed\ memory
     | Failed\ to\ add\ relation | Could\ not\ find\ op_(from|to)  # the dependency graph prints these for valid scenes
+    | could\ not\ be\ saved\ to\ .*discarded-view'  # see `inside/kept_passes.py`
     | strokes\ set\ empty  # a frame without Freestyle lines
     | (CU|HIP)EW\ initialization\ failed  # Cycles looks for the drivers of every make
     """,

@@ -63,7 +63,7 @@ def _without_remedy(facts: Any, options: Options) -> Iterator[str]:
     yield from facts["problems"]
     if reason := facts.get("against_passes"):
         yield marked(
-            "It has no passes, because {reason}. Change that, or render it without --keep-passes.",
+            "It has no passes, because {reason}. Change that, or render it without {@keep-passes:--keep-passes}.",
             reason=reason,
         )
     if sentence := too_old(options):

@@ -165,9 +165,9 @@ def frames_only(_: Shot) -> None:
     pass
 
 
-@choice(Slot.PASSES, avoids="scene_strip")
+@choice(Slot.PASSES, avoids="scene_strip composited_scene")
 def kept_passes(shot: Shot) -> None:
-    """The file has two passes, and the request adds one. Strips have no passes, so the farm refuses them."""
+    """The file has two passes, and the request adds one. The farm refuses a scene that only shows others, which has none."""
 
     def turn_on(*names: str) -> None:
         for layer in shot.scene.view_layers:

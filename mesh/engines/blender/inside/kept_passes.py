@@ -39,9 +39,11 @@ def against_passes(scene: Any) -> str:
 def _is_skipped_by_compositor(scene: Any) -> bool:
     trees = compositors(scene)
     for node in compositing_nodes(scene):
-        # Since 5.0, the compositor's own Group Input node stands for the render.
-        is_render_input = node.type == "GROUP_INPUT" and node.id_data in trees and node.outputs[0].is_linked
-        if is_render_input or (reads_render(node) and (node.scene or scene) == scene):
+        if reads_render(node) and (node.scene or scene) == scene:
+            return False
+        # The compositor's own Group Input node stands for the render, but 5.0 starts no render for it.
+        is_own_input = node.type == "GROUP_INPUT" and node.id_data in trees
+        if is_own_input and node.outputs[0].is_linked and bpy.app.version >= (5, 1):
             return False
     return bool(trees)
 
@@ -64,9 +66,9 @@ def save_passes(scene: Any, path: str) -> None:
 
 def _load_views(result: Any, scene: Any, folder: str) -> None:
     """Without a window, the image gets the render's views only when it is first saved. That save ignores the scene's
-    views format, and reports an error although it has written a file for each view."""
+    views format. Blender 4 also reports it as failed, and `log_warnings.py` knows that message by this file's name."""
     with tempfile.TemporaryDirectory(dir=folder) as unused, suppress(RuntimeError):
-        result.save_render(os.path.join(unused, "view"), scene=scene)
+        result.save_render(os.path.join(unused, "discarded-view"), scene=scene)
 
 
 def _needs_single_part(scene: Any) -> bool:

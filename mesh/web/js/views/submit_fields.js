@@ -10,6 +10,7 @@ import { session } from "../session.js";
 import { batchFields, drawBatch, ticked } from "./submit_batch.js";
 
 const MISSING = "Render without missing files";
+const PASSES = "Keep passes in a multilayer EXR beside each frame";
 const MIX = "Mix Blender builds, so that Macs, PCs and other patch releases share the frames";
 /** @type {[value: string, text: string][]} */
 const REUSE = [
@@ -69,6 +70,7 @@ export function drawFields(project, form) {
     checkField("paused", "Start paused"),
     checkField("share", "Share the machines with my other jobs, instead of queueing an animation behind them"),
     !archive && checkField("missing", MISSING),
+    mayBeBlender && !archive && checkField("passes", PASSES),
     session.allowed.includes("scripts") && checkField("scripts", SCRIPTS),
     mayBeBlender && !archive && checkField("no-scripts", NO_SCRIPTS),
     mayBeBlender && checkField("mix", MIX),
@@ -142,6 +144,7 @@ export function jobSpec(project, form) {
       samples: given("samples") && Number(given("samples")),
       view_layers: form.has("layers") ? ticked(form, "layers") : undefined,
       reuse: isBlend(scene) && given("reuse") ? given("reuse") === "yes" : undefined,
+      keep_passes: (isBlend(scene) && form.has("passes")) || undefined,
     },
     ...terms(form),
     allow_missing: form.has("missing"),
@@ -216,6 +219,7 @@ export function formWords() {
     "one-frame": ({ frame }) => ` in the field “Frames”, for example ${frame}`,
     "allow-scripts": session.allowed.includes("scripts") ? `Tick “${SCRIPTS}” to allow it.` : forbidden,
     "no-scripts": `“${NO_SCRIPTS}”`,
+    "keep-passes": `“${PASSES}”`,
     "options-need-movie": "A frame rate and a sound need a format in the field “Movie”.",
     movie: "a format in the field “Movie”",
     "add-addon": "tick the add-on under “Add-ons”",
