@@ -53,6 +53,16 @@ class Jpeg2000Options:
     movie: MovieExcerpt | None = None
     source: SourceOverrides | None = added(None, Feature.SOURCE_TAGS)
     """It is None only if nodes of 0.2.0 would convert every frame correctly."""
+    is_tone_mapped: bool = added(False, Feature.COLOR)
+    """Whether an HDR source supplements a BT.709 package. The format alone would not keep older nodes off that job."""
+
+    @property
+    def assumes_bt709(self) -> bool:
+        """Whether the frames come from a job that does not say what its colours are, such as a command template's."""
+        is_stated = (
+            self.format.colorspace or self.view.display_space or (self.source and self.source.colorspace)
+        )
+        return not (is_stated or self.extension or self.movie)
 
     @property
     def units(self) -> range:

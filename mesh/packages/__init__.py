@@ -7,11 +7,13 @@ packing list has the hash of each file, and an asset map gives their paths. docs
     labels        the keys and labels of MXF
     properties    the properties of MXF's header metadata
     namespaces    the namespaces of the XML files
+    color_systems the colour systems of IMF, by their labels
+    color_choices which colour spaces each kind of package can have
     settings      what a user chooses, and the frame format that follows from it
     errors        what can go wrong while a package is made
     encoding/     converts and compresses one frame
     writing/      writes track files and XML files, for a whole or a supplemental package
-    decoding      converts frames back to display colours, so that a package can be watched as a movie
+    decoding      converts frames back to RGB, so that a package can be watched as a movie
     subtitle_tracks   does the same for subtitles and captions
     reading/      parses the same files, whichever program wrote them
     verifying/    checks a package

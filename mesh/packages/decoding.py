@@ -1,7 +1,8 @@
-"""Decodes a package's frames to BT.709 display colours, so that it can be watched as a movie."""
+"""Decodes a package's frames to RGB in their own colour space, so that it can be watched as a movie."""
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import numpy as np
@@ -9,39 +10,21 @@ from numpy.typing import NDArray
 
 from mesh.media.bare_streams import decode_jpeg_2000
 from mesh.media.color_spaces import XYZ_TO_BT709
+from mesh.media.conversion import SourceImage
 from mesh.media.errors import UnreadableFrame
-from mesh.media.views import Floats, mixed, srgb_encoded
-from mesh.packages import labels, standards
-from mesh.packages.frame_format import SourceGamma, read_comment
+from mesh.media.light import from_light
+from mesh.media.output_spaces import OutputSpace
+from mesh.media.settings import ViewTransform
+from mesh.media.views import Floats, mixed, srgb_decoded, srgb_encoded
+from mesh.packages import standards
+from mesh.packages.color_systems import DCP_SPACES, is_hdr, labelled_space, luma_weights, picture_color
+from mesh.packages.frame_format import COMMENT_WITHIN, SourceGamma, read_comment
 from mesh.packages.reading.codestreams import parse_codestream
 from mesh.packages.reading.errors import Malformed, UnreadablePackage
-from mesh.packages.reading.klv import significant
 from mesh.packages.reading.package import FrameSpan
 from mesh.packages.reading.track_files import PictureDescriptor, TrackFile
 
 MAX_SIDE = 8192
-
-
-def _label(text: str) -> bytes:
-    return significant(labels.universal_label(f"04010101.04010101.{text}"))
-
-
-_HDR_TRANSFERS = {_label("010a0000"): "PQ", _label("010b0000"): "HLG"}
-_LUMA_WEIGHTS = {_label("02010000"): (0.299, 0.587, 0.114), _label("02060000"): (0.2627, 0.678, 0.0593)}
-"""BT.601 and BT.2020. The default is BT.709."""
-_WIDE_PRIMARIES_TO_XYZ = {
-    _label("03040000"): (
-        (0.636958, 0.144617, 0.168881),
-        (0.2627, 0.677998, 0.059302),
-        (0, 0.028073, 1.060985),
-    ),
-    _label("03060000"): (
-        (0.486571, 0.265668, 0.198217),
-        (0.228975, 0.691739, 0.079287),
-        (0, 0.045113, 1.043944),
-    ),
-}
-"""BT.2020 and P3 with a D65 white. Other primaries are close to those of BT.709."""
 
 
 def viewable_picture(track: TrackFile) -> PictureDescriptor:
@@ -55,15 +38,25 @@ def viewable_picture(track: TrackFile) -> PictureDescriptor:
         reason = "its frames are interlaced"
     elif not (0 < picture.width <= MAX_SIDE and 0 < picture.height <= MAX_SIDE):
         reason = f"its frames are {picture.width}x{picture.height}"
-    elif transfer := _HDR_TRANSFERS.get(significant(picture.transfer)):
-        reason = f"its frames are HDR ({transfer}), and movies are not"
+    elif is_hdr(picture) and labelled_space(picture) is None:
+        reason = "its frames are HDR, but not in a colour system of IMF Application 2E"
     else:
         return picture
     raise UnreadablePackage(track.path, reason, "Watch this package in a mastering program instead.")
 
 
-def decode_frame(frame: FrameSpan, name: str, *, is_xyz: bool, threads: int) -> NDArray[np.uint16]:
-    """Return RGB pixels of 16 bits. Raises UnreadableFrame and UnreadablePackage."""
+def cinema_gamut(frame: FrameSpan) -> OutputSpace:
+    """Return the gamut of a DCP's frame. No DCP states it, so that of other programs is taken to be the projector's."""
+    own = read_comment(replace(frame, size=min(frame.size, COMMENT_WITHIN)).read())
+    if own is None:
+        return OutputSpace.DISPLAY_P3
+    return own[0].colorspace if own[0].colorspace in DCP_SPACES else OutputSpace.REC709
+
+
+def decode_frame(
+    frame: FrameSpan, name: str, result: OutputSpace | None = None, *, is_xyz: bool, threads: int
+) -> SourceImage:
+    """Return RGB pixels of 16 bits, for a movie in the colour space `result`. Raises UnreadableFrame and UnreadablePackage."""
     data, picture = frame.read(), viewable_picture(frame.track)
     try:
         header = parse_codestream(data)
@@ -77,10 +70,11 @@ def decode_frame(frame: FrameSpan, name: str, *, is_xyz: bool, threads: int) -> 
     if is_xyz:
         light = (values / (2**header.bits - 1)) ** standards.DCP_GAMMA / standards.DCP_WHITE
         own = read_comment(data)
-        shown = _from_xyz(light, own[0].gamma if own else SourceGamma.BT1886)
+        space = OutputSpace.REC709 if result in (None, OutputSpace.REC709) else cinema_gamut(frame)
+        shown, color = _from_xyz(light, space, own[0].gamma if own else SourceGamma.BT1886), space.color
     else:
-        shown = _video_colors(values, header.bits, picture)
-    return (shown * 65535 + 0.5).astype(np.uint16)
+        shown, color = _video_colors(values, header.bits, picture), picture_color(picture)
+    return SourceImage(name, (shown * 65535 + 0.5).astype(np.uint16), ViewTransform(), color=color)
 
 
 def _video_colors(values: Floats, bits: int, picture: PictureDescriptor) -> Floats:
@@ -88,19 +82,19 @@ def _video_colors(values: Floats, bits: int, picture: PictureDescriptor) -> Floa
     black, luma_range, chroma_range = (
         (0, top, top) if picture.is_full_range else (16 * step, 219 * step, 224 * step)
     )
-    if picture.is_ycbcr:
-        red, green, blue = _LUMA_WEIGHTS.get(significant(picture.matrix), standards.BT709_LUMA)
-        to_red, to_blue = (2 - 2 * red) / chroma_range, (2 - 2 * blue) / chroma_range
-        chroma = (0, to_red), (-to_blue * blue / green, -to_red * red / green), (to_blue, 0)
-        centred = values - np.array((black, 128 * step, 128 * step), np.float32)
-        shown = mixed(centred, [(1 / luma_range, *row) for row in chroma]).clip(0, 1)
-    else:
-        shown = ((values - black) / np.float32(luma_range)).clip(0, 1)
-    if to_xyz := _WIDE_PRIMARIES_TO_XYZ.get(significant(picture.primaries)):
-        return _from_xyz(mixed(shown**standards.BT1886_GAMMA, to_xyz), SourceGamma.BT1886)
-    return shown
+    if not picture.is_ycbcr:
+        return ((values - black) / np.float32(luma_range)).clip(0, 1)
+    red, green, blue = luma_weights(picture.matrix)
+    to_red, to_blue = (2 - 2 * red) / chroma_range, (2 - 2 * blue) / chroma_range
+    chroma = (0, to_red), (-to_blue * blue / green, -to_red * red / green), (to_blue, 0)
+    centred = values - np.array((black, 128 * step, 128 * step), np.float32)
+    return mixed(centred, [(1 / luma_range, *row) for row in chroma]).clip(0, 1)
 
 
-def _from_xyz(xyz: NDArray[Any], gamma: SourceGamma) -> Floats:
-    light = mixed(xyz, XYZ_TO_BT709).clip(0, 1)
+def _from_xyz(xyz: NDArray[Any], space: OutputSpace, gamma: SourceGamma) -> Floats:
+    """Undo the conversion of `encoding.pixels`, so that a DCP of ours gives back the values of its source."""
+    light = mixed(xyz, XYZ_TO_BT709)
+    if space is OutputSpace.REC2020:
+        return from_light(light, space)
+    light = light.clip(0, 1) if space is OutputSpace.REC709 else srgb_decoded(from_light(light, space))
     return srgb_encoded(light) if gamma is SourceGamma.SRGB else light ** np.float32(1 / float(gamma))

@@ -1,7 +1,7 @@
 """How the frames of a package are encoded, and the comment in each frame that records this.
 
-The comment also holds a fingerprint of the frame's source image. A supplemental package reads the comments of the original
-to learn its format, and to find the frames that have changed without encoding the others.
+The comment also holds a fingerprint of the frame's source image, and the light levels of a PQ frame. A supplemental package
+reads the comments of the original to learn its format, and to find the frames that have changed without encoding the others.
 """
 
 from __future__ import annotations
@@ -12,9 +12,12 @@ from fractions import Fraction
 from typing import Annotated
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.hdr_metadata import LightLevels, MasteringDisplay
+from mesh.media.output_spaces import OutputSpace
 from mesh.model.bounds import Range
 from mesh.model.extensible import added
 from mesh.model.features import Feature
+from mesh.packages.color_systems import COLOR_SYSTEMS
 from mesh.packages.standards import BROADCAST_LOSSY, BROADCAST_REVERSIBLE, frame_bytes
 
 FINGERPRINT_BYTES = 16
@@ -65,6 +68,14 @@ class FrameFormat:
     """Whether `rsiz` is a broadcast profile. As a field, it keeps the job from nodes that cannot encode those."""
     psnr: Annotated[int, Range(0, 99)] = added(0, Feature.IMF_CODING)
     """The quality in decibels at which a frame stops growing. With 0, it may use the whole bit rate."""
+    colorspace: OutputSpace | None = added(None, Feature.COLOR)
+    """The colour system of IMF, or the widest gamut that a DCP keeps. None is the BT.709 that every release writes."""
+    mastering: MasteringDisplay | None = added(None, Feature.COLOR)
+    """Only PQ has one."""
+
+    @property
+    def is_pq(self) -> bool:
+        return self.colorspace is not None and self.colorspace.is_pq
 
     @property
     def is_imf(self) -> bool:
@@ -85,6 +96,8 @@ class FrameFormat:
 
     def __str__(self) -> str:
         color = {ColorModel.XYZ: "XYZ", ColorModel.RGB: "RGB", ColorModel.YCBCR: "YCbCr 4:2:2"}[self.color]
+        if self.colorspace not in (None, OutputSpace.REC709):
+            color += f", {self._colors_in_words(self.colorspace)}"
         quality = f"at most {self.megabits} Mbit/s" if self.megabits else "lossless"
         if self.psnr:
             quality = f"{self.psnr} dB PSNR, {quality}"
@@ -92,20 +105,38 @@ class FrameFormat:
             quality += f", broadcast profile level {self.rsiz & 15}"
         return f"{self.width}x{self.height}, {float(self.rate):.5g} fps, {self.bits}-bit {color}, {quality}"
 
+    def _colors_in_words(self, space: OutputSpace) -> str:
+        if not self.is_imf:
+            return f"{'P3' if space is OutputSpace.DISPLAY_P3 else 'wide'} colours"
+        return COLOR_SYSTEMS[space].title + (f" for {self.mastering}" if self.mastering else "")
 
+
+_UNMEASURED = LightLevels()
+_SPACES = "|".join(space for space in OutputSpace if space is not OutputSpace.SOURCE).encode()
+_REDUCTION = re.compile(rb"render-mesh reduced=(%s);" % _SPACES)
 _COMMENT = re.compile(
     rb"render-mesh size=(\d{1,4})x(\d{1,4}) rate=(\d{1,5})/([1-9]\d{0,3}) rsiz=(\d{1,5}) bits=(\d\d) "
     rb"color=(?P<color>xyz|rgb|ycbcr) mbps=(?P<megabits>\d{1,4}) fit=(?P<fit>fit|fill|pad) "
-    rb"gamma=(?P<gamma>2\.4|2\.2|srgb) source=(?P<source>[0-9a-f]{32})(?: psnr=(?P<psnr>\d\d))?"
+    rb"gamma=(?P<gamma>2\.4|2\.2|srgb) (?:space=(?P<space>%s) )?"
+    rb"(?:display=(?P<display>(?:\d{1,5},){8}\d{1,9},\d{1,9}) cll=(?P<cll>\d{1,5}) fall=(?P<fall>\d{1,5}) )?"
+    rb"source=(?P<source>[0-9a-f]{32})(?: psnr=(?P<psnr>\d\d))?" % _SPACES
 )
 
 
-def frame_comment(frames: FrameFormat, fingerprint: bytes) -> bytes:
-    """Packages outlive releases, so later releases must be able to read this text."""
+def frame_comment(frames: FrameFormat, fingerprint: bytes, levels: LightLevels) -> bytes:
+    """Packages outlive releases, so later releases must be able to read this text.
+
+    The colours come before the fingerprint on purpose. The releases up to 0.5.0 then do not recognise the comment, and
+    refuse to write a supplement. They would ignore words at the end, and put BT.709 frames into an HDR film.
+    """
+    colors = f"space={frames.colorspace} " if frames.colorspace else ""
+    if display := frames.mastering:
+        numbers = ",".join(map(str, (*display.chromaticities, display.max_luminance, display.min_luminance)))
+        colors += f"display={numbers} cll={levels.max_cll} fall={levels.max_fall} "
     return (
         f"render-mesh size={frames.width}x{frames.height} rate={frames.rate_numerator}/{frames.rate_denominator} "
         f"rsiz={frames.rsiz} bits={frames.bits} color={frames.color} mbps={frames.megabits} fit={frames.fit} "
-        f"gamma={frames.gamma} source={fingerprint.hex()}{f' psnr={frames.psnr}' if frames.psnr else ''}"
+        f"gamma={frames.gamma} {colors}source={fingerprint.hex()}{f' psnr={frames.psnr}' if frames.psnr else ''}"
     ).encode()
 
 
@@ -121,8 +152,32 @@ def read_comment(codestream: bytes) -> tuple[FrameFormat, bytes] | None:
         *(width, height, numerator, denominator, rsiz, bits, color, int(text["megabits"]), fit, gamma),
         is_broadcast=rsiz >> 8 in (BROADCAST_LOSSY, BROADCAST_REVERSIBLE),
         psnr=int(text["psnr"]),
+        colorspace=OutputSpace(text["space"]) if found["space"] else None,
+        mastering=_mastering(text["display"]) if found["display"] else None,
     )
     return frames, bytes.fromhex(text["source"])
+
+
+def _mastering(text: str) -> MasteringDisplay:
+    *chromaticities, peak, black = map(int, text.split(","))
+    return MasteringDisplay(tuple(chromaticities), peak, black)
+
+
+def read_light_levels(codestream: bytes) -> LightLevels:
+    """Return what was measured when a PQ frame was encoded. The levels of any other frame are 0."""
+    found = _COMMENT.search(codestream, 0, COMMENT_WITHIN)
+    return LightLevels(int(found["cll"]), int(found["fall"])) if found and found["cll"] else _UNMEASURED
+
+
+def reduction_comment(source: OutputSpace) -> bytes:
+    """Return a second comment, for a frame that was reduced to BT.709 although its source was not known to be wider."""
+    return f"render-mesh reduced={source};".encode()
+
+
+def read_reduction(codestream: bytes) -> OutputSpace | None:
+    """Return the colour space that `reduction_comment` has recorded."""
+    found = _REDUCTION.search(codestream, 0, COMMENT_WITHIN)
+    return OutputSpace(found[1].decode()) if found else None
 
 
 @dataclass(frozen=True, slots=True)

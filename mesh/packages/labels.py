@@ -106,6 +106,14 @@ broadcast profile continues with 1, and with 0x10 plus the level."""
 BT709_TRANSFER = universal_label("04010101.04010101.01020000")
 BT709_CODING_EQUATIONS = universal_label("04010101.04010101.02020000")
 BT709_PRIMARIES = universal_label("04010106.04010101.03030000")
+BT601_CODING_EQUATIONS = universal_label("04010101.04010101.02010000")
+BT2020_TRANSFER = universal_label("0401010e.04010101.01090000")
+BT2020_CODING_EQUATIONS = universal_label("0401010d.04010101.02060000")
+"""Those with non-constant luminance."""
+BT2020_PRIMARIES = universal_label("0401010d.04010101.03040000")
+P3_D65_PRIMARIES = universal_label("0401010d.04010101.03060000")
+PQ_TRANSFER = universal_label("0401010d.04010101.010a0000")
+HLG_TRANSFER = universal_label("0401010d.04010101.010b0000")
 
 # --- sound (ST 377-4, ST 428-12, ST 2067-8) ---------------------------------------------------------------
 

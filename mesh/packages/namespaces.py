@@ -15,6 +15,8 @@ IMF_PLAYLIST = "http://www.smpte-ra.org/schemas/2067-3/2016"
 IMF_PACKING_LIST = "http://www.smpte-ra.org/schemas/2067-2/2016/PKL"
 IMF_CORE = "http://www.smpte-ra.org/ns/2067-2/2020"
 IMF_APPLICATION_2E = "http://www.smpte-ra.org/ns/2067-21/2021"
+IMF_LIGHT_LEVELS = "http://www.smpte-ra.org/schemas/2067-21/2016"
+"""Later editions of Application 2E keep this namespace for MaxCLL and MaxFALL."""
 
 # An IMF playlist repeats the descriptors of its track files in XML (ST 2001-1), with the names from these registers.
 REGISTERED_SETS = "http://www.smpte-ra.org/reg/395/2014/13/1/aaf"

@@ -119,6 +119,11 @@ _TABLE: Mapping[str, tuple[int | None, str, PropertyType]] = {
     "TransferCharacteristic": (0x3210, "01010102.04010201.01010200", _T.LABEL),
     "ColorPrimaries": (0x3219, "01010109.04010201.01060100", _T.LABEL),
     "CodingEquations": (0x321A, "01010102.04010201.01030100", _T.LABEL),
+    # The mastering display of a picture descriptor (ST 2067-21)
+    "MasteringDisplayPrimaries": (None, "0101010e.04200401.01010000", _T.CHROMATICITIES),
+    "MasteringDisplayWhitePointChromaticity": (None, "0101010e.04200401.01020000", _T.CHROMATICITIES),
+    "MasteringDisplayMaximumLuminance": (None, "0101010e.04200401.01030000", _T.UINT32),
+    "MasteringDisplayMinimumLuminance": (None, "0101010e.04200401.01040000", _T.UINT32),
     # RGBA descriptor
     "ComponentMaxRef": (0x3406, "01010105.04010503.0b000000", _T.UINT32),
     "ComponentMinRef": (0x3407, "01010105.04010503.0c000000", _T.UINT32),
@@ -209,10 +214,6 @@ _TABLE: Mapping[str, tuple[int | None, str, PropertyType]] = {
     "ActiveXOffset": (None, "0101010e.04010501.15000000", _T.UINT32),
     "ActiveYOffset": (None, "0101010e.04010501.16000000", _T.UINT32),
     "AlternativeCenterCuts": (None, "0101010e.04010302.0b000000", _T.LABELS),
-    "MasteringDisplayPrimaries": (None, "0101010e.04200401.01010000", _T.CHROMATICITIES),
-    "MasteringDisplayWhitePointChromaticity": (None, "0101010e.04200401.01020000", _T.CHROMATICITIES),
-    "MasteringDisplayMaximumLuminance": (None, "0101010e.04200401.01030000", _T.UINT32),
-    "MasteringDisplayMinimumLuminance": (None, "0101010e.04200401.01040000", _T.UINT32),
     "Codec": (0x3005, "01010102.06010104.01030000", _T.LABEL),
     "AlphaMaxRef": (0x3408, "01010105.04010503.0d000000", _T.UINT32),
     "AlphaMinRef": (0x3409, "01010105.04010503.0e000000", _T.UINT32),
@@ -248,6 +249,10 @@ _TABLE: Mapping[str, tuple[int | None, str, PropertyType]] = {
 PROPERTIES: Mapping[str, MxfProperty] = {
     name: MxfProperty(tag, universal_label(label), kind) for name, (tag, label, kind) in _TABLE.items()
 }
+
+
+MASTERING_PROPERTIES = tuple(name for name in PROPERTIES if name.startswith("MasteringDisplay"))
+"""The primaries, the white point, and the highest and lowest luminance. A descriptor has all of them or none."""
 
 
 def _numbered(names: str, prefix: str = "") -> dict[int, str]:

@@ -11,8 +11,10 @@ from typing import NamedTuple
 
 from mesh.errors import Mistakes, marked
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.hdr_metadata import MasteringDisplay
 from mesh.media.subtitles.cues import track_title
 from mesh.packages import standards
+from mesh.packages.color_choices import dcp_space, imf_space, mastering_display
 from mesh.packages.errors import BadPackageRequest
 from mesh.packages.frame_format import ColorModel, FrameFit, FrameFormat, SourceGamma
 
@@ -46,6 +48,8 @@ class DcpSettings:
     gamma: SourceGamma | None = None
     megabits: int | None = None
     """The bit rate that no frame exceeds, in Mbit/s."""
+    colorspace: str | None = None
+    """The widest gamut to keep: `rec709`, `display-p3` or `rec2020`. With `source`, every frame keeps its own."""
 
     def frame_format(self, source: Size, rate: Fraction) -> FrameFormat:
         """Return the format for images of the size `source`. Raises every validation error together."""
@@ -67,10 +71,22 @@ class DcpSettings:
             _check_megabits("a DCP", megabits, _MIN_DCP_MEGABITS, standards.DCP_MAX_BIT_RATE)
         with mistakes:
             _check_fit(self.fit, source, size)
+        with mistakes:
+            space = dcp_space(self.colorspace)
         mistakes.tell()
         fit, gamma = FrameFit(self.fit or FrameFit.FIT), SourceGamma(self.gamma or SourceGamma.BT1886)
         return FrameFormat(
-            *size, *rate.as_integer_ratio(), rsiz, standards.DCP_BITS, ColorModel.XYZ, megabits, fit, gamma
+            *(
+                *size,
+                *rate.as_integer_ratio(),
+                rsiz,
+                standards.DCP_BITS,
+                ColorModel.XYZ,
+                megabits,
+                fit,
+                gamma,
+            ),
+            colorspace=space,
         )
 
     @classmethod
@@ -79,7 +95,7 @@ class DcpSettings:
         resolution = next((name for name, rsiz in DCP_RESOLUTIONS.items() if rsiz == frames.rsiz), "2k")
         sizes = standards.DCP_SIZES[DCP_RESOLUTIONS[resolution]]
         container = next((name for name in sizes if sizes[name] == frames.size), None)
-        return cls(resolution, container, frames.fit, frames.gamma, frames.megabits)
+        return cls(resolution, container, frames.fit, frames.gamma, frames.megabits, frames.colorspace)
 
 
 @dataclass(frozen=True, slots=True)
@@ -97,6 +113,10 @@ class ImfSettings:
     """The family of JPEG 2000 profiles: `imf` or `broadcast`."""
     psnr: int | None = None
     """A constant quality in decibels. `megabits` still limits every frame."""
+    colorspace: str | None = None
+    """`rec709`, `rec2020`, `pq`, `pq-p3` or `hlg`. With `source`, it is the one that holds the source's colours."""
+    mastering_display: MasteringDisplay | str | None = None
+    """For PQ, such as `p3,1000,0.005`."""
 
     def frame_format(self, source: Size, rate: Fraction) -> FrameFormat:
         """Return the format for images of the size `source`. Raises every validation error together."""
@@ -115,6 +135,9 @@ class ImfSettings:
             _check_fit(self.fit, source, size)
         with mistakes:
             self._check_quality()
+        with mistakes:
+            space = imf_space(self.colorspace, color)
+            mastering = mastering_display(self.mastering_display, space)
         mistakes.tell()
         samples = size[0] * size[1] * (2 if color is ColorModel.YCBCR else 3) * rate
         choose = self._broadcast_level if self._is_broadcast else self._levels
@@ -129,6 +152,8 @@ class ImfSettings:
             FrameFit(self.fit or FrameFit.FIT),
             is_broadcast=self._is_broadcast,
             psnr=self.psnr or 0,
+            colorspace=space,
+            mastering=mastering,
         )
 
     @classmethod
@@ -137,7 +162,13 @@ class ImfSettings:
         _, main_level, sub_level = standards.imf_levels(frames.rsiz)
         quality = not frames.megabits, main_level, sub_level or None, frames.megabits or None
         profile, psnr = "broadcast" if frames.is_broadcast else "imf", frames.psnr or None
-        return cls(frames.size, frames.fit, frames.color, frames.bits, *quality, profile=profile, psnr=psnr)
+        return cls(
+            *(frames.size, frames.fit, frames.color, frames.bits, *quality),
+            profile=profile,
+            psnr=psnr,
+            colorspace=frames.colorspace,
+            mastering_display=frames.mastering,
+        )
 
     @property
     def _is_broadcast(self) -> bool:

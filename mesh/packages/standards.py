@@ -40,13 +40,14 @@ DCP_SUBTITLE_COLUMNS, DCP_CAPTION_COLUMNS = 52, 32
 DCP_GAMMA = 2.6
 DCP_WHITE = 48 / 52.37
 """The luminance of white, as a fraction of the luminance that the highest code stands for."""
-BT1886_GAMMA = 2.4
 BT709_TO_XYZ = (
     (0.4123908, 0.3575843, 0.1804808),
     (0.2126390, 0.7151687, 0.0721923),
     (0.0193308, 0.1191948, 0.9505322),
 )
+BT601_LUMA = (0.299, 0.587, 0.114)
 BT709_LUMA = (0.2126, 0.7152, 0.0722)
+BT2020_LUMA = (0.2627, 0.678, 0.0593)
 
 # --- IMF Application 2E (ST 2067-21, and the IMF profiles of ISO/IEC 15444-1) -----------------------------
 

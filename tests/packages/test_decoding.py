@@ -31,7 +31,7 @@ def with_picture(frame, **changes):
 
 
 def patches(frame):
-    return decode_frame(frame, "1", is_xyz=False, threads=1)[16, 8::16] / 257
+    return decode_frame(frame, "1", is_xyz=False, threads=1).shown(keep_alpha=False)[16, 8::16] / 257
 
 
 @pytest.mark.parametrize("bits", [10, 12])
@@ -47,7 +47,7 @@ def test_the_range_and_the_primaries_of_other_programs_are_converted(tmp_path):
     assert (red, white) == (pytest.approx((246.4, 0, 18.2), abs=0.5), pytest.approx(255, abs=0.1))
 
 
-def test_hdr_is_refused(tmp_path):
+def test_hdr_with_the_primaries_of_bt709_is_refused(tmp_path):
     frame = with_picture(first_frame(tmp_path), transfer=universal_label("0401010d.04010101.010a0000"))
     with pytest.raises(UnreadablePackage, match="HDR"):
         viewable_picture(frame.track)

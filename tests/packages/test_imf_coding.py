@@ -59,7 +59,7 @@ def measured_psnr(folder, settings, pixels):
     assert read_comment(frame)[0] == packager.format
     packager.write(folder, [frame])
     package = read_package(folder)
-    decoded = decode_frame(next(package.frames(package.playlist())), "frame", is_xyz=False, threads=1)
+    decoded = decode_frame(next(package.frames(package.playlist())), "frame", is_xyz=False, threads=1).pixels
     return -10 * np.log10(np.mean((decoded / 65535 - pixels / 65535) ** 2)), len(frame)
 
 

@@ -10,7 +10,6 @@ from mesh.media.color_spaces import LINEAR, SRGB
 from mesh.media.conversion import SourceImage
 from mesh.media.settings import ViewTransform
 from mesh.packages.encoding.frames import fingerprint
-from mesh.packages.encoding.pixels import code_values
 from mesh.packages.errors import BadPackageRequest, UnfitEssence
 from mesh.packages.frame_format import ColorModel, FrameFit, SourceGamma, read_comment
 from mesh.packages.reading.package import read_package
@@ -126,7 +125,7 @@ def test_ycbcr_has_the_code_values_of_bt709():
     bars = np.array(
         [[(255, 255, 255)] * 32, [(0, 0, 0)] * 32, [(255, 0, 0)] * 32, [(0, 0, 255)] * 32] * 8, np.uint8
     )
-    planes = code_values(bars, Packager.of(ImfSettings(color=ColorModel.YCBCR)).format)
+    planes = Packager.of(ImfSettings(color=ColorModel.YCBCR)).code_values(bars)
     assert [plane.shape for plane in planes] == [(32, 32), (32, 16), (32, 16)]
     found = [tuple(plane[row, 3] for plane in planes) for row in range(4)]
     assert found == [(940, 512, 512), (64, 512, 512), (250, 409, 960), (127, 960, 471)]
@@ -134,7 +133,7 @@ def test_ycbcr_has_the_code_values_of_bt709():
 
 def test_srgb_grey_is_brighter_than_that_of_gamma_24():
     frames = DcpSettings(fit=FrameFit.PAD, gamma=SourceGamma.SRGB).frame_format((2, 2), Fraction(24))
-    luminance = code_values(np.full((2, 2, 3), 128, np.uint8), frames)[1]
+    luminance = Packager(frames).code_values(np.full((2, 2, 3), 128, np.uint8))[1]
     assert luminance.max() == round(4095 * (0.21586 * 48 / 52.37) ** (1 / 2.6))
 
 
@@ -150,7 +149,7 @@ def test_a_source_of_another_shape_is_centred(fit, rows, columns):
     frames = ImfSettings(size=(64, 64), fit=fit).frame_format((32, 16), Fraction(24))
     source = np.full((16, 32, 3), 255, np.uint8)
     source[:, :4, 1] = 0
-    red, green, _ = code_values(source, frames)
+    red, green, _ = Packager(frames).code_values(source)
     y, x = red.nonzero()
     assert ((y.min(), y.max()), (x.min(), x.max()), set(red[y, x])) == (rows, columns, {1023})
     assert (green[32, columns[0]] == 0) == (fit is not FrameFit.FILL), "only filling crops the left edge"

@@ -13,6 +13,7 @@ import pytest
 from mesh.media.conversion import SourceImage
 from mesh.media.settings import ViewTransform
 from mesh.packages.encoding.frames import FrameEncoder
+from mesh.packages.encoding.pixels import FittedPicture, code_values
 from mesh.packages.frame_format import FrameFormat
 from mesh.packages.reading.package import read_package
 from mesh.packages.settings import PackageMetadata, PlannedSound
@@ -45,6 +46,11 @@ class Packager:
 
     def encode(self, pixels):
         return FrameEncoder(self.format).encode(SourceImage("test", pixels, ViewTransform()))
+
+    def code_values(self, pixels):
+        return code_values(
+            FittedPicture.of(SourceImage("test", pixels, ViewTransform()), self.format), self.format
+        )
 
     def write(self, folder, frames, *, reels=None, sounds=(), earlier=(), metadata=None, texts=()):
         """`frames` are codestreams, `sounds` are arrays of samples, and `earlier` has the latest original first."""

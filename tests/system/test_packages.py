@@ -7,7 +7,6 @@ import pytest
 
 from mesh.media.errors import UnusableMovie
 from mesh.media.movie_frames import MovieReader, read_timeline
-from mesh.packages.encoding.pixels import code_values
 from mesh.packages.frame_format import ColorModel
 from mesh.packages.settings import DcpSettings, ImfSettings, PackageMetadata
 from mesh.packages.verifying import verify
@@ -140,7 +139,7 @@ def test_ffmpeg_returns_lossless_imf_exactly_also_through_a_supplement(tmp_path,
         if color is ColorModel.RGB:
             found, expected = np.frombuffer(raw, "<u2") >> (16 - bits), np.ravel(images) >> (16 - bits)
         else:
-            planes = [plane.ravel() for image in images for plane in code_values(image, packager.format)]
+            planes = [plane.ravel() for image in images for plane in packager.code_values(image)]
             found, expected = np.frombuffer(raw, "<u2"), np.concatenate(planes)
         assert np.array_equal(found, expected)
         assert [samples(*source, track=track) for track in (0, 1)] == list(map(pcm, sounds))

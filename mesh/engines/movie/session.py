@@ -98,8 +98,7 @@ class MovieSession(Session):
         spans = self._package.frames(playlist, frames.start - 1, frames.stop - 1)
         for number, span in zip(frames, spans, strict=True):
             name = f"{number} of {span.track.path.name}"
-            pixels = decode_frame(span, name, is_xyz=not playlist.is_imf, threads=self._scene.threads)
-            yield SourceImage(name, pixels, self._options.view)
+            yield decode_frame(span, name, is_xyz=not playlist.is_imf, threads=self._scene.threads)
 
     def _encode(self, unit: Unit, sources: Iterable[SourceImage], control: Control) -> Files:
         scene, options = self._scene, self._options

@@ -8,14 +8,22 @@ from dataclasses import replace
 import numpy as np
 from blake3 import blake3
 
-from mesh.media.color_spaces import LINEAR, Curve
+from mesh.media.color_spaces import HDR, LINEAR, Curve
 from mesh.media.conversion import SourceImage
+from mesh.media.hdr_metadata import LightLevels
+from mesh.media.output_spaces import OutputSpace
 from mesh.model.look import View
 from mesh.packages import standards
 from mesh.packages.encoding.openjpeg import CodingChoices, compress
-from mesh.packages.encoding.pixels import code_values
+from mesh.packages.encoding.pixels import FittedPicture, code_values
 from mesh.packages.errors import FrameNotEncoded
-from mesh.packages.frame_format import FINGERPRINT_BYTES, ColorModel, FrameFormat, frame_comment
+from mesh.packages.frame_format import (
+    FINGERPRINT_BYTES,
+    ColorModel,
+    FrameFormat,
+    frame_comment,
+    reduction_comment,
+)
 from mesh.packages.reading.codestreams import Marker
 
 _MARGIN_BYTES = 256
@@ -47,6 +55,8 @@ def fingerprint(image: SourceImage) -> bytes:
     if not color.is_plain and color != LINEAR:
         name = color.name if color.curve is Curve.OCIO or view.ocio else ""
         hasher.update(f" {name} {color.curve} {color.primaries} {color.gamma}".encode() + color.profile)
+    if color in HDR and not image.is_color_overridden:  # BT.709 clips HDR only if an override has named it
+        hasher.update(b" as tagged")
     if is_alpha_used and image.is_premultiplied:
         hasher.update(b" premultiplied")
     if image.aspect != 1:
@@ -57,8 +67,9 @@ def fingerprint(image: SourceImage) -> bytes:
 class FrameEncoder:
     """Encodes images one after another. An image that repeats the one before it is not encoded again."""
 
-    def __init__(self, frames: FrameFormat, threads: int = 1) -> None:
-        self._format, self._threads = frames, threads
+    def __init__(self, frames: FrameFormat, threads: int = 1, *, notes_reduction: bool = False) -> None:
+        """With `notes_reduction`, a frame records it if its source was wider than BT.709."""
+        self._format, self._threads, self._notes_reduction = frames, threads, notes_reduction
         self._last_source = self._last_frame = b""
 
     def encode(self, image: SourceImage) -> bytes:
@@ -70,16 +81,27 @@ class FrameEncoder:
 
     def _encode(self, image: SourceImage, source: bytes) -> bytes:
         frames = self._format
-        planes = code_values(image.shown(keep_alpha=False), frames, image.aspect)
-        choices = _choices(frames, frame_comment(frames, source))
+        picture = FittedPicture.of(image, frames)
+        planes = code_values(picture, frames)
+        levels = picture.light_levels() if frames.is_pq else LightLevels()
+        choices = _choices(frames, frame_comment(frames, source, levels))
         limit = frames.max_bytes - _MARGIN_BYTES // 2
         for _ in range(_ATTEMPTS):
             codestream = compress(planes, choices, self._threads)
             if not frames.max_bytes or len(codestream) <= limit:
-                return codestream if frames.is_imf else _padded(codestream, choices.comment)
+                return self._completed(codestream, choices.comment, image)
             excess = len(codestream) - limit + _MARGIN_BYTES
             choices = replace(choices, max_bytes=max(1, choices.max_bytes - excess))
         raise FrameNotEncoded(reason=f"it does not fit into {frames.max_bytes} bytes")
+
+    def _completed(self, codestream: bytes, comment: bytes, image: SourceImage) -> bytes:
+        """Add comments afterwards, so that they take no bytes from the picture. The margin has room for a short one."""
+        missing = _MIN_DCP_BYTES - len(codestream)
+        if not self._format.is_imf and missing > 0:
+            codestream = _with_comment(codestream, comment, bytes(missing))
+        if self._notes_reduction and image.own_space is not OutputSpace.REC709:
+            codestream = _with_comment(codestream, comment, reduction_comment(image.own_space))
+        return codestream
 
 
 def _choices(frames: FrameFormat, comment: bytes) -> CodingChoices:
@@ -113,12 +135,7 @@ def _wavelet_levels(frames: FrameFormat) -> int:
     return min(levels, min(frames.size).bit_length() - 1)
 
 
-def _padded(codestream: bytes, comment: bytes) -> bytes:
-    """Enlarge a small frame with a second comment of zeros, after the first."""
-    missing = _MIN_DCP_BYTES - len(codestream)
-    if missing <= 0:
-        return codestream
-    end = codestream.index(comment) + len(comment)
-    return (
-        codestream[:end] + struct.pack(">HHH", Marker.COM, 4 + missing, 0) + bytes(missing) + codestream[end:]
-    )
+def _with_comment(codestream: bytes, first: bytes, data: bytes) -> bytes:
+    """Insert a binary comment after the `first` one."""
+    end = codestream.index(first) + len(first)
+    return codestream[:end] + struct.pack(">HHH", Marker.COM, 4 + len(data), 0) + data + codestream[end:]

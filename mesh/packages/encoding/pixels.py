@@ -5,15 +5,21 @@ from __future__ import annotations
 from collections.abc import Sequence
 from fractions import Fraction
 from functools import cache
-from typing import Any
+from typing import Any, NamedTuple
 
 import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from mesh.media.description import SQUARE, square_size
+from mesh.media.color_spaces import Curve
+from mesh.media.conversion import SourceImage
+from mesh.media.description import square_size
+from mesh.media.hdr_metadata import LightLevels
+from mesh.media.light import light_levels, to_light, to_xyz
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.views import Floats
 from mesh.packages import standards
+from mesh.packages.color_systems import COLOR_SYSTEMS, DCP_SPACES, luma_weights
 from mesh.packages.frame_format import ColorModel, FrameFit, FrameFormat, SourceGamma
 
 Plane = NDArray[np.uint16]
@@ -21,14 +27,54 @@ Plane = NDArray[np.uint16]
 _WHITE = 65535
 
 
-def code_values(shown: NDArray[Any], frames: FrameFormat, aspect: Fraction = SQUARE) -> list[Plane]:
-    """Convert display colours of 8 or 16 bits, with BT.709 primaries, to the three components of a frame."""
-    scale = np.uint16(_WHITE // np.iinfo(shown.dtype).max)
-    rgb = [_fitted(shown[..., channel] * scale, frames, aspect) for channel in range(3)]
+class FittedPicture(NamedTuple):
+    """An image after scaling and cropping. It still lacks the black bars, which do not count for its light levels."""
+
+    planes: Sequence[Plane]
+    """Red, green and blue, with 16 bits."""
+    space: OutputSpace
+    gamma: SourceGamma
+    """How a DCP turns the values into light."""
+
+    @classmethod
+    def of(cls, image: SourceImage, frames: FrameFormat) -> FittedPicture:
+        space = frames.colorspace if frames.is_imf else _cinema_space(image, frames.colorspace)
+        shown = image.shown(keep_alpha=False, space=space)
+        scale = np.uint16(_WHITE // np.iinfo(shown.dtype).max)
+        planes = [_fitted(shown[..., channel] * scale, frames, image.aspect) for channel in range(3)]
+        space = space or OutputSpace.REC709
+        return cls(planes, space, _gamma(image, space, frames.gamma))
+
+    def light_levels(self) -> LightLevels:
+        return light_levels(np.dstack(self.planes))
+
+
+def _cinema_space(image: SourceImage, widest: OutputSpace | None) -> OutputSpace | None:
+    """XYZ holds every gamut, so each frame keeps its own. A BT.709 frame thus has the same values in every DCP."""
+    if widest is None:
+        return None
+    own = OutputSpace.DISPLAY_P3 if image.own_space.is_hdr else image.own_space
+    return min(own, widest, key=DCP_SPACES.index)
+
+
+def _gamma(image: SourceImage, space: OutputSpace, chosen: SourceGamma) -> SourceGamma:
+    """Display P3 has the curve of sRGB, so it gets the chosen gamma too, and the greys of both kinds of shot match.
+
+    Other wide sources state the gamma of their display. They are decoded with the curve that has just encoded them.
+    """
+    if space is OutputSpace.REC2020:
+        return SourceGamma.BT1886
+    states_gamma = image.color.curve in (Curve.VIDEO, Curve.GAMMA) and not image.color.is_plain
+    return SourceGamma.SRGB if space is OutputSpace.DISPLAY_P3 and states_gamma else chosen
+
+
+def code_values(picture: FittedPicture, frames: FrameFormat) -> list[Plane]:
+    """Return the three components of a frame."""
+    rgb = [_padded(plane, frames) for plane in picture.planes]
     if frames.color is ColorModel.XYZ:
-        return _xyz(rgb, frames.gamma)
+        return _xyz(rgb, picture.space, picture.gamma)
     if frames.color is ColorModel.YCBCR:
-        return _ycbcr(rgb, frames.bits)
+        return _ycbcr(rgb, frames.bits, luma_weights(COLOR_SYSTEMS[picture.space].matrix))
     # The top bits restore a 10-bit or 12-bit source exactly, whether it was widened by shifting or by scaling.
     return [plane >> np.uint16(16 - frames.bits) for plane in rgb]
 
@@ -46,27 +92,43 @@ def _fitted(plane: Plane, frames: FrameFormat, aspect: Fraction) -> Plane:
     if frames.fit is FrameFit.FILL:
         crop_x, crop_y = max(0, width - new_width / scale) / 2, max(0, height - new_height / scale) / 2
     if scale == aspect == 1:
-        plane = plane[int(crop_y) :, int(crop_x) :][:new_height, :new_width]
-    else:
-        crop_x, crop_y = crop_x * (columns / width), crop_y * (rows / height)
-        box = (crop_x, crop_y, columns - crop_x, rows - crop_y)
-        image = Image.fromarray(plane.astype(np.float32))
-        scaled = np.asarray(image.resize((new_width, new_height), Image.Resampling.LANCZOS, box))
-        plane = _rounded(scaled.clip(0, _WHITE))
+        return plane[int(crop_y) :, int(crop_x) :][:new_height, :new_width]
+    crop_x, crop_y = crop_x * (columns / width), crop_y * (rows / height)
+    box = (crop_x, crop_y, columns - crop_x, rows - crop_y)
+    image = Image.fromarray(plane.astype(np.float32))
+    scaled = np.asarray(image.resize((new_width, new_height), Image.Resampling.LANCZOS, box))
+    # The filter overshoots at edges. PQ is so steep that a highlight would get twice the light of the source.
+    return _rounded(scaled.clip(0, plane.max() if frames.is_pq else _WHITE))
+
+
+def _padded(plane: Plane, frames: FrameFormat) -> Plane:
+    height, width = plane.shape
+    if (width, height) == frames.size:
+        return plane
     padded = np.zeros((frames.height, frames.width), np.uint16)
-    left, top = (frames.width - new_width) // 2, (frames.height - new_height) // 2
-    padded[top : top + new_height, left : left + new_width] = plane
+    left, top = (frames.width - width) // 2, (frames.height - height) // 2
+    padded[top : top + height, left : left + width] = plane
     return padded
 
 
-def _xyz(rgb: Sequence[Plane], gamma: SourceGamma) -> list[Plane]:
+def _xyz(rgb: Sequence[Plane], space: OutputSpace, gamma: SourceGamma) -> list[Plane]:
     """Return X'Y'Z' as in SMPTE ST 428-1. White stays D65, at 48 cd/m²."""
     light = [_linear_light(gamma).take(plane) for plane in rgb]
     highest = (1 << standards.DCP_BITS) - 1
     return [
         _rounded(highest * (_mixed(light, row) * standards.DCP_WHITE) ** (1 / standards.DCP_GAMMA))
-        for row in standards.BT709_TO_XYZ
+        for row in _matrix_to_xyz(space)
     ]
+
+
+@cache
+def _matrix_to_xyz(space: OutputSpace) -> Sequence[Sequence[float]]:
+    if space is OutputSpace.REC709:
+        return standards.BT709_TO_XYZ
+    primaries = to_xyz(to_light(np.eye(3, dtype=np.float32), space.color))
+    # Red has no Z in these gamuts, and rounding must not make it negative.
+    rows: list[list[float]] = primaries.T.clip(0).tolist()
+    return rows
 
 
 @cache
@@ -80,11 +142,11 @@ def _linear_light(gamma: SourceGamma) -> Floats:
     return light.astype(np.float32)
 
 
-def _ycbcr(rgb: Sequence[Plane], bits: int) -> list[Plane]:
-    """Return Y'CbCr 4:2:2 in the narrow range, as in ITU-R BT.709."""
+def _ycbcr(rgb: Sequence[Plane], bits: int, weights: Sequence[float]) -> list[Plane]:
+    """Return Y'CbCr 4:2:2 in the narrow range, as in ITU-R BT.709 and BT.2020."""
     red, green, blue = (plane / np.float32(_WHITE) for plane in rgb)
-    red_weight, _, blue_weight = standards.BT709_LUMA
-    luma = _mixed((red, green, blue), standards.BT709_LUMA)
+    red_weight, _, blue_weight = weights
+    luma = _mixed((red, green, blue), weights)
     differences = (blue - luma) / (2 - 2 * blue_weight), (red - luma) / (2 - 2 * red_weight)
     step = 1 << (bits - 8)
     return [

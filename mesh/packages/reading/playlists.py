@@ -101,6 +101,8 @@ class Playlist:
     rate: Fraction
     segments: tuple[PlaylistSegment, ...]
     descriptors: Mapping[UUID, Element]
+    light_levels: tuple[str, str] = ("", "")
+    """MaxCLL and MaxFALL as an IMF playlist writes them. Each is empty if it is left out."""
 
     @property
     def pictures(self) -> tuple[Resource, ...]:
@@ -191,8 +193,10 @@ def _imf(root: Element, path: Path) -> Playlist:
     if not segments:
         raise Malformed("it has no segment")
     descriptors = {identifier(one): one for one in children(root, "EssenceDescriptorList/EssenceDescriptor")}
+    extensions = next(iter(children(root, "ExtensionProperties")), Element(""))
+    levels = text(extensions, "MaxCLL"), text(extensions, "MaxFALL")
     return Playlist(
-        identifier(root), path, True, text(root, "ContentTitle"), edit_rate, segments, descriptors
+        identifier(root), path, True, text(root, "ContentTitle"), edit_rate, segments, descriptors, levels
     )
 
 

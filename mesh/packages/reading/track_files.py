@@ -10,6 +10,7 @@ from pathlib import Path
 from uuid import UUID
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.hdr_metadata import MasteringDisplay
 from mesh.packages.labels import (
     JPEG_2000_FRAME_WRAPPED,
     PRIMER_PACK,
@@ -18,7 +19,7 @@ from mesh.packages.labels import (
     PartitionKind,
     universal_label,
 )
-from mesh.packages.properties import PROPERTIES
+from mesh.packages.properties import MASTERING_PROPERTIES, PROPERTIES
 from mesh.packages.reading.errors import Malformed, reading
 from mesh.packages.reading.klv import ByteSource, LocalSet, packets, significant, value_of
 
@@ -46,6 +47,8 @@ class PictureDescriptor:
     """This and the next two are universal labels, or empty."""
     primaries: bytes
     matrix: bytes
+    mastering: MasteringDisplay | None = None
+    """None unless the header states all of it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,7 +89,7 @@ def read_track_file(path: Path) -> TrackFile:
             UUID(bytes=package.raw("PackageID")[16:]),
             rate,
             _follow(sets, track.raw("TrackSegment")).number("ComponentLength"),
-            _picture(descriptor, rate) if "StoredWidth" in descriptor else None,
+            _picture(header, rate) if "StoredWidth" in descriptor else None,
             _sound(descriptor) if "BlockAlign" in descriptor else None,
             is_encrypted,
             significant(descriptor.raw("ContainerFormat")) == significant(TIMED_TEXT_CLIP_WRAPPED),
@@ -165,7 +168,8 @@ def _ratio(fields: LocalSet, name: str) -> Fraction:
     return Fraction(numerator, denominator)
 
 
-def _picture(fields: LocalSet, rate: Fraction) -> PictureDescriptor:
+def _picture(header: MxfHeader, rate: Fraction) -> PictureDescriptor:
+    fields = header.descriptor
     is_ycbcr = "ComponentDepth" in fields
     bits = fields.number("ComponentDepth") if is_ycbcr else sum(fields.raw("PixelLayout")[1:2])
     black = fields.number("BlackRefLevel", 1) if is_ycbcr else fields.number("ComponentMinRef")
@@ -182,7 +186,20 @@ def _picture(fields: LocalSet, rate: Fraction) -> PictureDescriptor:
         fields.raw("TransferCharacteristic"),
         fields.raw("ColorPrimaries"),
         fields.raw("CodingEquations"),
+        _mastering(header, fields),
     )
+
+
+def _mastering(header: MxfHeader, fields: LocalSet) -> MasteringDisplay | None:
+    values = [header.value(fields, name) for name in MASTERING_PROPERTIES]
+    if [len(value) for value in values] != [12, 4, 4, 4]:
+        return None
+    primaries, white, peak, black = values
+    # Programs store red, green and blue in either of two orders. Red has the highest x, and blue the lowest y.
+    *others, red = sorted(struct.iter_unpack(">2H", primaries))
+    blue, green = sorted(others, key=lambda point: point[1])
+    points = (*red, *green, *blue, *struct.unpack(">2H", white))
+    return MasteringDisplay(points, int.from_bytes(peak), int.from_bytes(black))
 
 
 def _sound(fields: LocalSet) -> SoundDescriptor:

@@ -5,6 +5,7 @@ findings       the result
 listings       compares the asset map, the packing lists and the folder
 compositions   a playlist's references and durations
 statements     what a playlist states about each track file
+colors         the colour system and the HDR metadata of IMF
 photon         runs Netflix's checker, if the user has it
 tracks         a track file's frames or samples
 timed_text     subtitles and captions, with their fonts

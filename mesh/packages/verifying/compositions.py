@@ -4,12 +4,14 @@ from __future__ import annotations
 
 import os
 from fractions import Fraction
+from pathlib import Path
 
 from mesh.packages.reading.errors import UnreadablePackage
 from mesh.packages.reading.package import Package
 from mesh.packages.reading.playlists import Kind, Playlist, PlaylistSegment, Resource
-from mesh.packages.reading.track_files import TrackFile
+from mesh.packages.reading.track_files import PictureDescriptor, TrackFile
 from mesh.packages.standards import CINEMA_2K, DCP_RATES
+from mesh.packages.verifying.colors import check_colors
 from mesh.packages.verifying.findings import FindingLog, PackageCheck
 from mesh.packages.verifying.statements import StatementCheck
 
@@ -30,6 +32,7 @@ class CompositionCheck:
             self._log.warning(_DURATION, playlist.path, message)
         StatementCheck(self._package, playlist, self._log).run()
         tracks = {one.track for one in playlist.segments[0].sequences}
+        pictures: dict[Path, PictureDescriptor] = {}
         for number, segment in enumerate(playlist.segments, 1):
             self._where = f"{'segment' if playlist.is_imf else 'reel'} {number}"
             if playlist.is_imf and {one.track for one in segment.sequences} != tracks:
@@ -41,6 +44,10 @@ class CompositionCheck:
                     if track is not None:
                         self._check_resource(clip, track, sequence.kind)
                         self._check_format(track, (sequence.kind, sequence.track))
+                        if track.picture and sequence.kind == "picture":
+                            pictures[track.path] = track.picture
+        if playlist.is_imf and pictures:
+            check_colors(playlist, pictures, self._log)
 
     def _error(self, check: PackageCheck, message: str) -> None:
         self._log.error(check, self._playlist.path, f"{self._where} {message}")

@@ -25,6 +25,7 @@ class PackageCheck(StrEnum):
     BIT_RATE = "bit-rate"
     SOUND = "sound"
     SUBTITLES = "subtitles"
+    COLOR = "color"
 
 
 @dataclass(frozen=True, slots=True)
@@ -36,6 +37,21 @@ class PackageFinding:
 
     def __str__(self) -> str:
         return f"{self.file}: {self.message}"
+
+
+@dataclass(frozen=True, slots=True)
+class StatedColors:
+    """What an IMF package states about its colours. Nothing here is measured, because frames are not decoded."""
+
+    colorspace: str
+    """As in `--colorspace`."""
+    text: str
+    """All of it in words."""
+    mastering_peak: float | None = None
+    """This and the others are in cd/m², and None if they are not stated."""
+    mastering_black: float | None = None
+    max_cll: int | None = None
+    max_fall: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +68,8 @@ class Verification:
     """The number of frames that were checked."""
     peak_bit_rate: int
     """Of the largest frame, in bits per second."""
+    colors: StatedColors | None = None
+    """Those of the first playlist. It is None for a DCP, and for colour systems that `--colorspace` does not name."""
 
 
 class FindingLog:
@@ -63,6 +81,7 @@ class FindingLog:
         self._warnings: dict[PackageFinding, None] = {}
         self._skipped: dict[str, None] = {}
         self.frames = self.peak_bit_rate = 0
+        self.colors: StatedColors | None = None
 
     def error(self, check: PackageCheck, path: Path, message: str) -> None:
         self.add(check, path, message, is_error=True)
@@ -86,7 +105,7 @@ class FindingLog:
 
     def result(self, standard: str) -> Verification:
         found = tuple(self._errors), tuple(self._warnings), tuple(self._skipped)
-        return Verification(not self._errors, standard, *found, self.frames, self.peak_bit_rate)
+        return Verification(not self._errors, standard, *found, self.frames, self.peak_bit_rate, self.colors)
 
 
 def _one_line(text: str) -> str:

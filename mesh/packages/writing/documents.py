@@ -16,6 +16,7 @@ _PREFIXES = {
     namespaces.DCP_METADATA: "meta",
     namespaces.DCP_CAPTIONS: "tt",
     namespaces.IMF_CORE: "cc",
+    namespaces.IMF_LIGHT_LEVELS: "app2e",
     namespaces.REGISTERED_SETS: "r0",
     namespaces.REGISTERED_PROPERTIES: "r1",
     namespaces.REGISTERED_TYPES: "r2",

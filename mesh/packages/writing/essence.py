@@ -10,8 +10,12 @@ from typing import Any
 from uuid import uuid4
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.hdr_metadata import MasteringDisplay
+from mesh.media.output_spaces import OutputSpace
 from mesh.packages import labels, standards
+from mesh.packages.color_systems import COLOR_SYSTEMS
 from mesh.packages.frame_format import ColorModel, FrameFormat
+from mesh.packages.properties import MASTERING_PROPERTIES
 from mesh.packages.reading.codestreams import Marker, marker_segments
 from mesh.packages.standards import SAMPLE_BYTES, SAMPLE_RATE
 from mesh.packages.writing.metadata import MetadataSet, NamedValue
@@ -75,10 +79,12 @@ def picture_essence(frames: FrameFormat, codestream: bytes) -> TrackEssence:
 
 def _imf_picture(frames: FrameFormat, common: dict[str, Any], coding: dict[str, Any]) -> MetadataSet:
     layout = [(letter, frames.bits) for letter in ("RGB" if frames.color is ColorModel.RGB else "YUV")]
+    system = COLOR_SYSTEMS[frames.colorspace or OutputSpace.REC709]
     common = common | {
         "VideoLineMap": (0, 0),
-        "TransferCharacteristic": labels.BT709_TRANSFER,
-        "ColorPrimaries": labels.BT709_PRIMARIES,
+        "TransferCharacteristic": system.transfer,
+        "ColorPrimaries": system.primaries,
+        **_mastering_properties(frames.mastering),
         "SubDescriptors": [MetadataSet("JPEG2000SubDescriptor", **coding, J2CLayout=layout)],
     }
     if frames.color is ColorModel.RGB:
@@ -94,7 +100,7 @@ def _imf_picture(frames: FrameFormat, common: dict[str, Any], coding: dict[str, 
     return MetadataSet(
         "CDCIDescriptor",
         **common,
-        CodingEquations=labels.BT709_CODING_EQUATIONS,
+        CodingEquations=system.matrix,
         ComponentDepth=frames.bits,
         HorizontalSubsampling=2,
         VerticalSubsampling=1,
@@ -103,6 +109,14 @@ def _imf_picture(frames: FrameFormat, common: dict[str, Any], coding: dict[str, 
         WhiteRefLevel=235 * step,
         ColorRange=224 * step + 1,
     )
+
+
+def _mastering_properties(display: MasteringDisplay | None) -> dict[str, Any]:
+    if display is None:
+        return {}
+    points = display.chromaticities
+    values = points[:6], points[6:], display.max_luminance, display.min_luminance
+    return dict(zip(MASTERING_PROPERTIES, values, strict=True))
 
 
 def _coding_parameters(codestream: bytes) -> dict[str, Any]:

@@ -101,6 +101,7 @@ _TO_BYTES: Mapping[PropertyType, Callable[[Any], bytes]] = {
     PropertyType.SET: lambda child: child.id.bytes,
     PropertyType.SETS: lambda children: batch([child.id.bytes for child in children], 16),
     PropertyType.INT32S: lambda numbers: batch([struct.pack(">i", one) for one in numbers], 4),
+    PropertyType.CHROMATICITIES: lambda numbers: struct.pack(f">{len(numbers)}H", *numbers),
     PropertyType.COMPONENT_SIZES: lambda components: batch([bytes(one) for one in components], 3),
     PropertyType.LAYOUT: _layout,
 }
@@ -133,6 +134,9 @@ def _xml(kind: PropertyType, value: Any) -> Sequence[Content]:
             return [descriptor_xml(child) for child in value]
         case PropertyType.INT32S:
             return [_type("Int32", number) for number in value]
+        case PropertyType.CHROMATICITIES:
+            points = [(_type("X", x), _type("Y", y)) for x, y in zip(value[::2], value[1::2], strict=True)]
+            return points[0] if len(points) == 1 else [_type("ColorPrimary", *point) for point in points]
         case PropertyType.COMPONENT_SIZES:
             return [
                 _type(

@@ -5,10 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
+from mesh.media.hdr_metadata import LightLevels
 from mesh.media.subtitles.languages import UNDETERMINED
 from mesh.model.frames import MAX_FRAMES
 from mesh.packages.errors import BadPackageRequest
-from mesh.packages.frame_format import COMMENT_WITHIN, Fingerprints, FrameFormat, read_comment
+from mesh.packages.frame_format import (
+    COMMENT_WITHIN,
+    Fingerprints,
+    FrameFormat,
+    read_comment,
+    read_light_levels,
+)
 from mesh.packages.reading.package import Package
 from mesh.packages.reading.playlists import Playlist, Resource, TrackSequence
 from mesh.packages.reading.timed_text import read_timed_text
@@ -25,14 +32,18 @@ class Original:
         if not 0 < self.playlist.duration <= MAX_FRAMES:
             raise self._unusable(f"has {self.playlist.duration} frames")
         formats, fingerprints = set[FrameFormat](), bytearray()
+        self.light_levels: list[LightLevels] = []
+        """Those of each frame."""
         for frame in package.frames(self.playlist):
-            comment = read_comment(replace(frame, size=min(frame.size, COMMENT_WITHIN)).read())
+            start = replace(frame, size=min(frame.size, COMMENT_WITHIN)).read()
+            comment = read_comment(start)
             if comment is None:
                 raise self._unusable(
                     "has frames that `mesh package` did not encode, so changes cannot be found"
                 )
             formats.add(comment[0])
             fingerprints += comment[1]
+            self.light_levels.append(read_light_levels(start))
         if len(formats) > 1:
             raise self._unusable("has frames of several formats")
         self.format, self.fingerprints = formats.pop(), Fingerprints(bytes(fingerprints))

@@ -12,8 +12,16 @@ from uuid import UUID, uuid4
 from blake3 import blake3
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.hdr_metadata import LightLevels
+from mesh.media.output_spaces import OutputSpace
 from mesh.packages.errors import UnfitEssence
-from mesh.packages.frame_format import FINGERPRINT_BYTES, FrameFormat, read_comment
+from mesh.packages.frame_format import (
+    FINGERPRINT_BYTES,
+    FrameFormat,
+    read_comment,
+    read_light_levels,
+    read_reduction,
+)
 from mesh.packages.reading.errors import Malformed
 from mesh.packages.reading.playlists import Resource
 from mesh.packages.settings import PackageMetadata, PlannedSound, TextKey
@@ -55,6 +63,10 @@ class WrittenPackage:
     """The bytes of its playlist and track files."""
     shared_frames: int
     """Those that its original has too, even if a DCP's reel had to copy them."""
+    light_levels: LightLevels | None = None
+    """Those of the whole composition, if it is PQ."""
+    reduced_from: OutputSpace | None = None
+    """The colour space of the source, if it has turned out to be wider than the package's only during the encoding."""
 
 
 def write_package(
@@ -116,6 +128,8 @@ class _PackageWriter:
         self._assets: list[WrittenAsset] = []
         self._descriptors = dict(original.playlist.descriptors) if original else {}
         self._new_frames = self._shared_frames = 0
+        self._light_levels = LightLevels()
+        self._reduced_from: OutputSpace | None = None
 
     def pictures(self, frames: Iterator[bytes], start: int, length: int) -> list[Resource]:
         """Write what is new in a reel, and return the parts of track files that play it."""
@@ -135,7 +149,9 @@ class _PackageWriter:
                 following = [runs[-1].stop] if runs and not runs[-1].is_new else []
                 found = original.fingerprints.find(_fingerprint(frame), *following, position)
                 is_new, index = found is None, written if found is None else found
-                self._shared_frames += not is_new
+                if found is not None:
+                    self._shared_frames += 1
+                    self._add_light(original.light_levels[found])
                 if runs and (runs[-1].is_new, runs[-1].stop) == (is_new, index):
                     runs[-1].stop += 1
                 else:
@@ -185,7 +201,13 @@ class _PackageWriter:
                     raise UnfitEssence(reason="a frame is not a JPEG 2000 codestream") from error
             track.write(frame)
             self._new_frames += 1
+            self._add_light(read_light_levels(frame))
+            self._reduced_from = self._reduced_from or read_reduction(frame)
         return [self._added(track, self._plan.metadata.picture_annotation)] if track else []
+
+    def _add_light(self, levels: LightLevels) -> None:
+        """Only the frames that play count, so a supplement that replaces the brightest frame lowers the levels."""
+        self._light_levels = LightLevels.merged((self._light_levels, levels))
 
     def sound(self, reader: _SampleReader, number: int, reel: int, start: int) -> Resource:
         """Write a reel of one sound track. If it turns out to equal the original's, refer to that instead."""
@@ -257,10 +279,13 @@ class _PackageWriter:
     def finish(self, reels: Sequence[Reel]) -> WrittenPackage:
         plan, about, assets = self._plan, self._about, []
         versions = {about.title: reels} if plan.format.is_imf else _by_language(reels, about.title)
+        levels = self._light_levels if plan.format.is_pq else None
         for title, version in versions.items():
             playlist_id = uuid4()
             if plan.format.is_imf:
-                playlist = imf_playlist(playlist_id, version, plan.format.rate, self._descriptors, about)
+                playlist = imf_playlist(
+                    playlist_id, version, plan.format.rate, self._descriptors, about, levels
+                )
             else:
                 playlist = dcp_playlist(playlist_id, version, plan.format, plan.sounds[0], about, title)
             path = self._folder / f"CPL_{playlist_id}.xml"
@@ -269,7 +294,12 @@ class _PackageWriter:
         assets += self._assets
         write_inventory(self._folder, assets, about, is_imf=plan.format.is_imf)
         return WrittenPackage(
-            assets[0].id, self._new_frames, sum(one.size for one in assets), self._shared_frames
+            assets[0].id,
+            self._new_frames,
+            sum(one.size for one in assets),
+            self._shared_frames,
+            levels,
+            self._reduced_from,
         )
 
 

@@ -8,6 +8,7 @@ from uuid import UUID, uuid4
 from xml.etree.ElementTree import Element
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.hdr_metadata import LightLevels
 from mesh.packages import labels, namespaces
 from mesh.packages.frame_format import FrameFormat
 from mesh.packages.reading.playlists import Resource
@@ -19,6 +20,7 @@ from mesh.packages.writing.inventory import Credits, hash_algorithm
 _dcp, _meta = XmlNamespace(namespaces.DCP_PLAYLIST), XmlNamespace(namespaces.DCP_METADATA)
 _captions = XmlNamespace(namespaces.DCP_CAPTIONS)
 _imf, _core = XmlNamespace(namespaces.IMF_PLAYLIST), XmlNamespace(namespaces.IMF_CORE)
+_light = XmlNamespace(namespaces.IMF_LIGHT_LEVELS)
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,6 +125,7 @@ def imf_playlist(
     rate: Fraction,
     descriptors: Mapping[UUID, Element],
     about: Credits,
+    levels: LightLevels | None,
 ) -> Element:
     """`descriptors` has an `EssenceDescriptor` element for every resource, and may have others."""
     picture_track, sound_tracks = uuid4(), [uuid4() for _ in segments[0].sounds]
@@ -162,7 +165,11 @@ def imf_playlist(
         _imf("ContentVersionList", _content_version(_imf, about)),
         _imf("EssenceDescriptorList", *(element for key, element in descriptors.items() if key in used)),
         _imf("EditRate", rate),
-        _imf("ExtensionProperties", _core("ApplicationIdentification", namespaces.IMF_APPLICATION_2E)),
+        _imf(
+            "ExtensionProperties",
+            _core("ApplicationIdentification", namespaces.IMF_APPLICATION_2E),
+            *((_light("MaxCLL", levels.max_cll), _light("MaxFALL", levels.max_fall)) if levels else ()),
+        ),
         segment_list,
     )
 
