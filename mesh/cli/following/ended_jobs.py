@@ -13,3 +13,5 @@ class EndedJobs:
     """The jobs, movies and packages that have succeeded."""
     replaced: set[str] = field(default_factory=set)
     """The jobs that did not write all their files, because another job took them over."""
+    successors: dict[str, str] = field(default_factory=dict)
+    """The resubmission that the command has last followed in place of a job."""

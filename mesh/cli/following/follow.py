@@ -25,7 +25,13 @@ from mesh.cli.following.following import (
 from mesh.cli.following.interrupting import continues
 from mesh.cli.following.remarks import remark_sentence, unreachable_sites
 from mesh.cli.following.report import Closing
-from mesh.cli.following.stuck import continuation, has_stopped_writing, stopped_by, why_it_cannot_fit
+from mesh.cli.following.stuck import (
+    continuation,
+    has_stopped_writing,
+    status_or_successor,
+    stopped_by,
+    why_it_cannot_fit,
+)
 from mesh.cli.shared.pipes import drop_output, ending_with_reader
 from mesh.control.client import Client
 from mesh.engines.output.writer_client import WriterClient
@@ -197,7 +203,7 @@ class _Run:
         assert status is not None
         written, is_whole = collector.written, collector.written == len(following.frames)
         if following.receipt is not None and _is_taken_over(following.client, status):
-            status = yield from _await_successor(following, status, poller)
+            status = yield from _await_successor(following, status, poller, self._ended.successors)
             written, is_whole = status.frames_delivered, status.delivery is DeliveryState.DELIVERED
         elif taken := job.delivery.taken():
             report.note(str(frames_kept(following, taken)))
@@ -250,13 +256,13 @@ def _is_taken_over(client: Client, job: JobStatus) -> bool:
 
 
 def _await_successor(
-    following: Following, old: JobStatus, poller: Poller
+    following: Following, old: JobStatus, poller: Poller, successors: dict[str, str]
 ) -> Generator[Pause, None, JobStatus]:
-    client, told = following.client, old.job
+    client = following.client
     while True:
-        job = continuation(client, client.job(old.job).status)
-        if job.job != told:
-            told = job.job
+        job = continuation(client, status_or_successor(client, old.job, successors.get(old.job)))
+        if job.job != successors.get(old.job, old.job):
+            successors[old.job] = job.job
             following.report.note(
                 f"{old.name} was resubmitted as {job.short}; this machine's node writes its frames"
             )

@@ -11,7 +11,14 @@ import click
 from mesh.api.convert import to_json
 from mesh.api.errors import RefusedByNode
 from mesh.cli.following.brief_progress import BriefProgress, JobProgress
-from mesh.cli.following.stuck import continuation, has_stopped_writing, is_held, stopped_by, why_stopped
+from mesh.cli.following.stuck import (
+    continuation,
+    has_stopped_writing,
+    is_held,
+    status_or_successor,
+    stopped_by,
+    why_stopped,
+)
 from mesh.control.client import Client
 from mesh.errors import ExitCode
 from mesh.model.delivery import DeliveryState
@@ -41,6 +48,7 @@ class NodeWriting:
         self._told: dict[str, str] = {}
         """The jobs that are awaited, each with its last line."""
         self._sources: set[str] = set()
+        self._successors: dict[str, str] = {}
         self._known: Mapping[str, JobStatus] = {}
         self.ended: dict[str, JobStatus] = {}
         """The jobs that are no longer awaited, each with its last status or that of its successor."""
@@ -83,7 +91,9 @@ class NodeWriting:
     def _look(self, awaited: str) -> JobStatus | None:
         """Return the job's status if it is still awaited."""
         try:
-            job = self._known.get(awaited) or self._client.job(awaited).status
+            job = self._known.get(awaited) or status_or_successor(
+                self._client, awaited, self._successors.get(awaited)
+            )
         except RefusedByNode as error:  # it was deleted, and the others continue
             del self._told[awaited]
             self.failed.add(awaited)
@@ -91,6 +101,7 @@ class NodeWriting:
             return None
         if job.successor and (job.state is not JobState.DONE or job.kind is Kind.PACKAGE):
             before, job = job, self._client.job(job.successor).status
+            self._successors[awaited] = job.job
             self._sources |= _shots_of(job) - _shots_of(before)  # they were resubmitted together
         if outcome := self._frames_outcome(job) if _is_render(job) else self._part_outcome(job):
             del self._told[awaited]

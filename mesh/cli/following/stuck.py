@@ -71,6 +71,16 @@ def continuation(client: Client, job: JobStatus) -> JobStatus:
     return client.job(job.successor).status if job.successor and job.state is not JobState.DONE else job
 
 
+def status_or_successor(client: Client, job: str, successor: str | None) -> JobStatus:
+    """A user may delete a job after resubmitting it. The `successor` that was last seen then stands for it. Raises RefusedByNode."""
+    try:
+        return client.job(job).status
+    except RefusedByNode:
+        if successor is None:
+            raise
+        return client.job(successor).status
+
+
 def why_stopped(client: Client, shot: JobStatus | None, *parts: JobStatus) -> str:
     """Describe the first job that has failed or was cancelled, among a shot, what it waits for, and `parts`."""
     if shot and (reason := why_it_cannot_fit(shot)):

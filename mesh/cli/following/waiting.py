@@ -17,6 +17,7 @@ from mesh.errors import ExitCode
 from mesh.jobs.results.outputs import Format, OutputPattern
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId, short
+from mesh.model.kinds import Kind
 from mesh.model.look import Look
 
 
@@ -105,18 +106,32 @@ def wait_for_jobs(waiting: CommandWait, jobs: Sequence[Awaited]) -> ExitCode:
 
 def wait_for_parts(waiting: CommandWait, jobs: Sequence[Awaited], code: ExitCode) -> ExitCode:
     """Wait until the node has written the movies and packages. `code` is the exit code so far."""
-    parts = [movie.movie.hex() for one in jobs for movie in one.movies] + [
-        one.package.hex() for one in jobs if one.package
-    ]
-    if code is ExitCode.INTERRUPTED or not parts:
+    with_parts = [job for job in jobs if job.movies or job.package]
+    if code is ExitCode.INTERRUPTED or not with_parts:
         return code
     from mesh.cli.following.node_writing import NodeWriting
 
     writing = NodeWriting(waiting.node.client, as_json=waiting.as_json, has_summary=waiting.has_summary)
-    writing.add(parts, [waiting.node.client.job(one.receipt.job.hex()).status.job for one in jobs])
+    for job in reversed(with_parts):  # each is put before the earlier ones
+        parts, source = _parts_and_source(waiting, job)
+        writing.add(parts, [source])
     code = max(code, writing.wait())
     waiting.ended.written.update(writing.ended.keys() - writing.failed)
     return code
+
+
+def _parts_and_source(waiting: CommandWait, job: Awaited) -> tuple[list[str], str]:
+    """The IDs of a job's movies and package, and its own. If it was deleted, they are those of its resubmission."""
+    from mesh.cli.following.stuck import status_or_successor
+
+    client, submitted = waiting.node.client, job.receipt.job.hex()
+    successor = waiting.ended.successors.get(submitted)
+    source = status_or_successor(client, submitted, successor).job
+    if source == successor:
+        parts = (part for part in client.jobs() if part.kind in (Kind.MOVIE, Kind.PACKAGE))
+        return [part.job for part in parts if part.part_of == source], source
+    movies = [movie.movie.hex() for movie in job.movies]
+    return [*movies, job.package.hex()] if job.package else movies, source
 
 
 def report_left(jobs: Sequence[Awaited]) -> None:
