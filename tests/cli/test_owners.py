@@ -118,6 +118,17 @@ def test_a_plate_that_another_job_is_replacing_is_not_uploaded_silently(
     assert (type(event), "when bg has written" in str(event)) == (Block if waits else Start, waits)
 
 
+@pytest.mark.parametrize(("folder", "has_note"), [("out", True), ("final", False)])
+def test_a_held_job_is_going_to_write_its_destination_but_not_its_copies(
+    mesh, node, folder, has_note
+) -> None:
+    mesh("submit", "triangle.gltf", "--name", "bg", "-o", "out/#.png")
+    destination = str(Path(folder, "#.png").absolute())
+    change(node, "bg", state=JobState.DONE, delivery=DeliveryState.HELD, destination=destination)
+    outcome = mesh("submit", "triangle.gltf", "--with", "out", "--dry-run")
+    assert ("which bg has yet to write" in outcome.out + outcome.err) == has_note
+
+
 def test_a_comp_does_not_take_the_old_plate_of_a_job_that_was_cancelled_or_resubmitted(mesh, node) -> None:
     comp = ("submit", "triangle.gltf", "--with", "out", "--after", "bg", "--dry-run")
     mesh("submit", "triangle.gltf", "--name", "bg", "-o", "out/#.png")

@@ -129,6 +129,16 @@ WEEKS = {
         submit_with_masks(paused=True)
         submit_with_masks(frames=(2, 3))
         resume(job=1)""",
+    "resubmitted_job_is_deleted_while_its_command_waits": """
+        submit_with_controls(route="command", mode="wait", movie=True, is_early=True)
+        resubmit(job=0)
+        delete(job=0)
+        reach_start_time(job=2)""",
+    "plate_that_a_held_job_has_copied": """
+        restore_data_folder(newer=(1, 2, 3))
+        collect_by_script(job=0)
+        submit(frames=(1,), existing="overwrite", edited=True)
+        submit_comp(job=1, waits_for_files=True)""",
     "trial_frame": "try_one_frame()",
     "request_for_the_folder_that_a_job_has_left": """
         submit(frames=(1,))

@@ -20,7 +20,7 @@ from mesh.jobs.results.ownership import Owners
 from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.versions import version_numbers, versions_of, without_versions
 from mesh.model.delivery import UNDER_WAY, DeliveryState
-from mesh.model.frames import parse_frames
+from mesh.model.frames import FrameSet, parse_frames
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.packages.errors import BadPackageRequest
 from mesh.system.real_paths import real_path
@@ -179,10 +179,16 @@ def _check_reads_current(
         for folder in _folders(scene):
             with suppress(OSError):
                 outputs += owners.claims_of(job.job, folder)
+    _check_not_read(scene, job.name, outputs)
+
+
+def _check_not_read(
+    scene: InspectedScene, writer: str, outputs: Iterable[tuple[OutputPattern, Sequence[int]]]
+) -> None:
     for pattern, frames in outputs:
         for file, real in _inputs(scene, {_real(pattern.folder)}):
             if _writes(pattern, frames, real):
-                raise ReadsOldFrames(name=scene.name, file=file, other=job.name)
+                raise ReadsOldFrames(name=scene.name, file=file, other=writer)
 
 
 def _check_version(
@@ -266,9 +272,24 @@ def inputs_being_replaced(
     for job in jobs() if claimants else ():
         if job.job in claimants and (job.state not in ENDED or job.delivery in UNDER_WAY):
             try:
-                _check_reads_current(scene, job, DeliveryDetail(), owners)
+                _check_not_read(scene, job.name, _names_to_write(scene, job, owners))
             except ReadsOldFrames as error:
                 yield error
+
+
+def _names_to_write(
+    scene: InspectedScene, job: JobStatus, owners: Owners
+) -> Iterator[tuple[OutputPattern, Sequence[int]]]:
+    """The names that a job still owns in the scene's folders. Those of a finished job outside its destination are of copies."""
+    is_settled = job.state is JobState.DONE and bool(job.destination)
+    for folder in _folders(scene):
+        if is_settled and not Path(_real(folder)).is_relative_to(_real(Path(job.destination).parent)):
+            continue
+        with suppress(OSError):
+            for pattern, frames in owners.claims_of(job.job, folder):
+                taken = owners.of(job.job, pattern, frames, strict=False).taken
+                if owned := FrameSet.of(frame for frame in frames if frame not in taken):
+                    yield pattern, owned
 
 
 def not_yet_written(earlier: Iterable[JobStatus]) -> JobStatus | None:
