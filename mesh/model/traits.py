@@ -32,7 +32,8 @@ FRAME_IN_MEMORY = 1 << 30
 """The size in bytes of the largest frame that is assembled in memory. Larger frames are assembled on the
 output disk: 16384 x 16384 pixels take 15 GB."""
 
-PASSES_FILE = "*.passes.exr"
+PASSES_ENDING = ".passes.exr"
+PASSES_FILE = f"*{PASSES_ENDING}"
 """The entry of `Picture.files` that holds a frame's render passes. It comes last, and is never the frame's image."""
 
 

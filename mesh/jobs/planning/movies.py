@@ -38,7 +38,7 @@ from mesh.media.settings import parse_rate
 from mesh.media.sound.plans import movie_sound
 from mesh.media.subtitles.request import NO_SUBTITLES, SubtitleUse
 from mesh.model.look import Look
-from mesh.model.traits import Picture
+from mesh.model.traits import Picture, without_passes
 from mesh.model.words import listed
 from mesh.system import commands
 
@@ -204,7 +204,7 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
     if prepared and prepared.plan.movie and prepared.plan.movie.movie and wish.sound is None:
         remedy = marked("Add --sound, or leave out --movie to get the scene's sound")
         job = _noted(job, f"{output} replaces the scene's own movie, and has no sound. " + remedy)
-    if len(files := source.picture.files) > 1:
+    if len(files := without_passes(source.picture.files)) > 1:
         job = _noted(job, f"each frame has the files {listed(files)}, and {output} shows only the first")
     return job if prepared else _noted(job, f"the movie {output} is submitted when the job starts")
 

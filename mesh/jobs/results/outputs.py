@@ -20,7 +20,7 @@ from mesh.engines.payloads.complete import is_complete
 from mesh.engines.protocol import Existing
 from mesh.errors import ExitCode, MeshError, marked
 from mesh.lazy.dataclasses import dataclass
-from mesh.model.traits import FRAME_IN_MEMORY, ending_of
+from mesh.model.traits import FRAME_IN_MEMORY, PASSES_ENDING, ending_of
 from mesh.model.words import listed
 from mesh.system import files as system_files
 from mesh.system import paths, resources
@@ -176,10 +176,12 @@ class OutputPattern:
         return (self, *map(self.beside, self.others))
 
     def __str__(self) -> str:
-        if len(self.endings) == 1:
-            return f"{self.folder / self.stem}{self.endings[0]}"
-        dot = "." * all(ending.startswith(".") for ending in self.endings)  # a view's suffix precedes the dot
-        return f"{self.folder / self.stem}{dot}{{{','.join(ending[len(dot) :] for ending in self.endings)}}}"
+        """It leaves out the passes. Scripts and `mesh encode` read this text, and it identifies a shot with or without them."""
+        endings = [*self.endings[:1], *(ending for ending in self.endings[1:] if ending != PASSES_ENDING)]
+        if len(endings) == 1:
+            return f"{self.folder / self.stem}{endings[0]}"
+        dot = "." * all(ending.startswith(".") for ending in endings)  # a view's suffix precedes the dot
+        return f"{self.folder / self.stem}{dot}{{{','.join(ending[len(dot) :] for ending in endings)}}}"
 
 
 @lru_cache(maxsize=256)

@@ -21,7 +21,7 @@ from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, Wr
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.model.kinds import Kind
 from mesh.model.status import JobStatus
-from mesh.model.traits import ending_of
+from mesh.model.traits import PASSES_ENDING, ending_of
 
 _USUAL_ENDING = re.compile(r"(_[^./]*)?\.[^./]+")
 _ENDINGS = re.compile(r"\.?\{[^{}]*\}$|\.\w*[A-Za-z]\w*$")
@@ -226,7 +226,7 @@ class ShotLoader:
                 if _USUAL_ENDING.fullmatch(name, prefix.end()) or self._states(receipt.job, stem, name):
                     file = WrittenFile(receipt.frame, folder, name, receipt.job, receipt.unix_ms, replaced)
                     files.append(file)
-        return files
+        return _without_abandoned_passes(files)
 
     def _states(self, job: str, stem: str, name: str) -> bool:
         """Whether a job's scan has announced this file for every frame. A view's suffix can be any text."""
@@ -248,6 +248,21 @@ def history_of_request(request: JobStatus, others: Iterable[JobStatus]) -> ShotH
 
 def _renders_frames(recipe: JobRecipe) -> bool:
     return "engine" in recipe.options and not recipe.shot
+
+
+def _without_abandoned_passes(files: list[WrittenFile]) -> list[WrittenFile]:
+    """Passes remain on the disk when a shot stops keeping them. Beside EXR frames, they would count as an older part of the frame."""
+    passes = {file for file in files if file.name.endswith(PASSES_ENDING)}
+    if not passes:
+        return files
+    images = sorted((file for file in files if file not in passes), key=lambda file: file.unix_ms)
+    newest = {file.frame: file for file in images}
+    abandoned = {
+        file
+        for file in passes
+        if (image := newest.get(file.frame)) and image.job != file.job and image.unix_ms > file.unix_ms
+    }
+    return [file for file in files if file not in abandoned]
 
 
 def _split(destination: str) -> tuple[str, str]:

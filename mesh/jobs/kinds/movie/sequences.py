@@ -7,6 +7,7 @@ from collections.abc import Iterable, Sequence
 from pathlib import Path
 
 from mesh.lazy.dataclasses import dataclass
+from mesh.model.traits import PASSES_ENDING
 
 IMAGES = (".png", ".exr", ".jpg", ".jpeg", ".tif", ".tiff", ".tga", ".bmp", ".webp", ".dpx", ".hdr", ".cin")
 _NUMBER = re.compile(r"((?:(?<=\.)-)?[0-9]{1,7}(?![0-9]))")
@@ -67,6 +68,8 @@ def find_sequences(paths: Iterable[Path]) -> list[ImageSequence]:
             key = "".join(parts[:at]), "".join(parts[at + 1 :]), extension
             files.setdefault(key, []).append((int(parts[at]), path))
     found = [ImageSequence(*key, tuple(sorted(numbered))) for key, numbered in files.items()]
+    # Passes can follow any suffix, such as that of a view. They are the picture only if nothing else is.
+    found = [one for one in found if not str(one).lower().endswith(PASSES_ENDING)] or found
     plain = {one.prefix for one in found if not one.suffix}
     # shot.0001.depth.exr is a pass of shot.0001.png.
     found = [one for one in found if not (one.suffix.startswith(".") and one.prefix in plain)]
