@@ -132,6 +132,7 @@ def test_all_mistakes_are_reported_with_their_lines_and_nothing_is_submitted(nod
         ("job = 3", (), "Write [[job]]"),
         ('file = "triangle.gltf"\n[defaults]\npriority = 2', (), "line 2: There is no key defaults"),
         ('file = "triangle.gltf"\n[[job]]\n[[job]]', (), "would both write"),
+        ('file = "triangle.gltf"\nkeep-passes = true', (), "only to Blender files, so remove it"),
         ('file = "job.toml"', (), "is not a supported scene file"),
         ('file = "triangle.gltf"', ("triangle.gltf",), "cannot be submitted together with a job file"),
         ('file = "triangle.gltf"', ("--priority", "0"), "--priority"),

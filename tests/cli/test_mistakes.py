@@ -157,6 +157,10 @@ def test_join_tells_of_its_options_and_of_mesh_toml_at_once(mesh: Mesh, home: Pa
         ("logs still-life a --lines b", ("FRAME: a", "--lines: b")),
         ("jobs --state idle --last 0", ("--state: 'idle'", "--last: 0")),
         ("show a b", ("Unexpected argument: b.",)),
+        (
+            "submit triangle.gltf --keep-passes",
+            ("There is no option --keep-passes. It applies only to Blender files",),
+        ),
         ("submit --xyzzy a.glb --samples 0", ("There is no option --xyzzy.", "--samples: 0")),
         (
             "submit a.glb --samples",

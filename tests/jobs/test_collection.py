@@ -452,6 +452,16 @@ def test_the_pattern_of_a_stereo_job_shows_the_suffixes_of_its_views():
     assert str(pattern) == "st.####{_L.png,_R.png}"
 
 
+@pytest.mark.parametrize("images", [("*.png",), ("*.exr",), ("*_L.png", "*_R.png")])
+def test_the_passes_are_a_file_of_their_frame_but_no_part_of_the_destinations_text(images):
+    plain, keeping = (
+        parse_output("st.####", "st", (), 2, files) for files in (images, (*images, "*.passes.exr"))
+    )
+
+    assert keeping.files(1) == (*plain.files(1), Path("st.0001.passes.exr"))
+    assert str(keeping) == str(plain)
+
+
 def test_a_new_output_folder_can_be_checked_while_another_planner_removes_it(tmp_path, monkeypatch):
     pattern, make = parse_output(f"{tmp_path}/new/", "shot", (), 2, ()), outputs.new_folder
 

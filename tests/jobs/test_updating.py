@@ -57,11 +57,13 @@ def update(folder="film", late=(), **keys):
         for frame in job.frames:
             records.file(records.draft(job.update.recipe), job_id, "")
             records.update_inputs(job_id, records.with_digests(records.inputs(("", file) for file in late)))
-            (file,) = job.pattern.files(frame)
-            file.parent.mkdir(exist_ok=True)
-            file.write_text(job_id)
-            receipt = FileReceipt(job_id, frame, read_digest(str(file)), look=look_key(job.destination.look))
-            records.receipts.add(file.parent, [(file, receipt)])
+            for file in job.pattern.files(frame):
+                file.parent.mkdir(exist_ok=True)
+                file.write_text(job_id)
+                receipt = FileReceipt(
+                    job_id, frame, read_digest(str(file)), look=look_key(job.destination.look)
+                )
+                records.receipts.add(file.parent, [(file, receipt)])
     return shots_of(jobs)[0]
 
 

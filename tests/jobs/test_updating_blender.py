@@ -18,13 +18,17 @@ from mesh.errors import Mistakes
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.shot_requests import shot_request
+from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.json_specs import spec_from_json
+from mesh.system.real_paths import real_path
 from tests.engines.test_blender import FACTS
 from tests.jobs.test_updating import update
 from tests.support.blender_stand_in import write_stand_in
 
 pytest_plugins = ("tests.support.cli_fixtures",)
 
+KEEP_PASSES = {"keep-passes": True}
 CUT_AT_FRAME_2 = {
     "cuts": [2],
     "carried": {
@@ -62,6 +66,32 @@ def test_the_command_line_keeps_the_frames_of_the_panel():
     shot = update_shot()
 
     assert not shot.frames, shot
+
+
+@pytest.mark.parametrize("image", ["*.png", "*.exr"])
+def test_an_update_adds_the_passes_and_restores_a_lost_file(image):
+    save_shot(pictures=[image])
+    update_shot()
+
+    assert update_shot(**KEEP_PASSES).reason == "--keep-passes changed"
+    assert update_shot(**KEEP_PASSES).reason == "up to date"
+
+    Path("out/shot.0002.passes.exr").unlink()
+
+    assert [update_shot(**KEEP_PASSES).frames for _ in range(2)] == ["2", ""]
+
+
+@pytest.mark.parametrize("image", ["*.png", "*.exr"])
+def test_passes_that_are_no_longer_kept_are_named_and_hold_no_frame(image):
+    save_shot(pictures=[image])
+    update_shot(**KEEP_PASSES)
+
+    assert update_shot().frames == "1-3"
+
+    shot = update_shot()
+    assert (shot.frames, "shot.0003.passes.exr" in " ".join(shot.left)) == ("", True)
+    history = ShotLoader(Records(Paths.locate()), ()).at("shot", real_path("out"), "shot.####")
+    assert [history.holder(frame) for frame in (1, 2, 3)] == [history.current] * 3
 
 
 def test_an_update_of_the_frame_at_a_cut_keeps_the_frame_of_the_animation():

@@ -38,7 +38,9 @@ def misuse(error: click.ClickException) -> Misuse:
         case click.NoSuchOption(option_name=name):
             meant = _possibilities(error)
             close = f". Did you mean {' or '.join(meant[:2])}?" if meant else ""
-            said = f"there is no option {name}{close}"
+            command = _context(error).command
+            advice = command.advice_on(name) if isinstance(command, MeshCommand) and not meant else ""
+            said = f"there is no option {name}. {advice}" if advice else f"there is no option {name}{close}"
         case _:
             said = error.format_message()
     end = "" if said.endswith((".", "?")) else "."
@@ -151,6 +153,10 @@ class MeshCommand(click.Command):
         if not goes_on:
             found.tell()
         return []
+
+    def advice_on(self, unknown_option: str) -> str:  # noqa: ARG002 - only some commands have any
+        """Return a sentence about an option that the command does not have, or an empty string."""
+        return ""
 
     def _warn_of_repeats(self, ctx: click.Context, typed: list[str]) -> None:
         """The options beside a job file are parsed once for each renderer."""

@@ -27,7 +27,7 @@ from mesh.engines.registry import engine, engines
 from mesh.jobs.planning.wishes import renderer_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key
-from mesh.jobs.spec.options import ARCHIVE, keys_for
+from mesh.jobs.spec.options import ARCHIVE, keys_for, of_other_engines
 from mesh.model.builds import BLENDER
 
 TYPED = "mesh.typed"
@@ -94,6 +94,9 @@ class SubmitCommand(Sectioned):
         options = _options(chosen_engine(ctx))
         taken = {flag for one in options for flag in one.opts}  # an engine's own option wins
         return [scene, *options, *(one for one in own if taken.isdisjoint(one.opts))]
+
+    def advice_on(self, unknown_option: str) -> str:
+        return of_other_engines(unknown_option.removeprefix("--"))
 
     def format_help_text(self, ctx: click.Context, formatter: click.HelpFormatter) -> None:
         """The first screen. Without a scene, its examples are Blender's."""

@@ -67,6 +67,16 @@ def written_keys(renderer: Engine[Any]) -> dict[str, Key]:
     return keys | ({"bake": replace(play, flag="bake")} if (play := keys.get("play-simulations")) else {})
 
 
+def of_other_engines(flag: str) -> str:
+    """Return advice for an option that the scene's engine lacks. It is empty unless another engine has that option."""
+    owners = [one for one in engines() if any(key.flag == flag for key in engine_keys(one))]
+    if not owners or any(runs_template(one.name) or not one.scenes for one in owners):
+        return ""  # a template can render any kind of file
+    return (
+        f"It applies only to {' and '.join(one.scenes for one in owners)} files, so remove it for this scene."
+    )
+
+
 def read_value(key: Key, value: object, place: Callable[[str], str] = str) -> Any:
     """Read a value of a job file or of JSON: a text, a number, a list or a table. An empty list gives None.
 

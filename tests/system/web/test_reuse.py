@@ -114,6 +114,7 @@ def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, page
         choose_file(page, f"{name}.blend", (shots / f"{name}.blend").read_bytes())
         page.get_by_label("Job name").fill(f"uploaded {name}")
         page.get_by_label("Reuse unchanged frames").select_option("Yes")
+        page.get_by_label("Keep passes").check()
         page.get_by_label("Scout frames").fill("2")
         page.get_by_role("button", name="Submit job").click()
         page.get_by_role("link", name="Open the job").click()
@@ -121,6 +122,7 @@ def test_the_page_submits_a_retake_and_marks_its_changed_frame(farm, shots, page
         page.get_by_role("button", name="Resume").click()
         farm.wait_for_job(page.url.rpartition("/")[2], lambda job: job.frames_done == 6)
 
+    assert farm.client.job("uploaded shot_v2").status.files[-1] == "*.passes.exr"
     expect(page.locator("main")).to_contain_text("5 of 6 frames unchanged")
     expect(page.locator(".tile .flags")).to_have_text([""] * 5 + ["Not reused"])
     check_accessibility(page)

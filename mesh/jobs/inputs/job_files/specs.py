@@ -17,7 +17,14 @@ from mesh.jobs.inputs.job_files.reading import BadJobFile, JobEntry, JobKey
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, names_folder
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.keys import Key, PathBase
-from mesh.jobs.spec.options import FIELDS, implied_engine, read_value, with_values, written_keys
+from mesh.jobs.spec.options import (
+    FIELDS,
+    implied_engine,
+    of_other_engines,
+    read_value,
+    with_values,
+    written_keys,
+)
 from mesh.jobs.spec.values import on_this_machine
 from mesh.model.frames import format_frames, parse_frames, parse_ranges
 from mesh.model.shots import FilmPlace
@@ -148,7 +155,9 @@ def _refuse_unknown(name: str, key: JobKey, options: Iterable[str], *, is_sure: 
     elif close := similar(name, (*options, "file")):
         hint = f"Did you mean {' or '.join(close)}?"
     elif is_sure:
-        hint = marked("The keys are the options that `mesh submit SCENE --help` lists for this scene.")
+        hint = of_other_engines(name) or marked(
+            "The keys are the options that `mesh submit SCENE --help` lists for this scene."
+        )
     else:
         return
     raise BadJobFile(key.place, f"There is no key {name}. " + hint)
