@@ -8,6 +8,7 @@ from dataclasses import fields, is_dataclass, replace
 from typing import Any, TypeVar, cast
 
 from mesh.model.delivery import DeliveryState
+from mesh.model.problems.fix import ANY_ADMIN
 from mesh.model.problems.kinds import job_controls, job_results, machines, network, reported
 from mesh.model.problems.problem import FARM, Problem, ProblemSubject, SubjectKind, Topic, message_of
 from mesh.model.requests import BlockerKind
@@ -58,7 +59,7 @@ def farm_problems(alone: str) -> tuple[Problem, ...]:
 
 
 def machine_problems(nodes: Sequence[NodeStatus]) -> Iterator[Problem]:
-    may_manage = any(node.is_me and node.role == "admin" for node in nodes)
+    admins = "" if any(node.is_me and node.role == "admin" for node in nodes) else ANY_ADMIN
     unreachable: dict[str, list[str]] = {}
     for node in nodes:
         machine = ProblemSubject(SubjectKind.MACHINE, node.node, node.name)
@@ -72,7 +73,7 @@ def machine_problems(nodes: Sequence[NodeStatus]) -> Iterator[Problem]:
         if node.out_of_reach:
             unreachable.setdefault(node.site, []).append(node.name)
         elif node.state is NodeState.DEAD and node.offline:
-            yield machines.not_back(machine, "", finding="", may_manage=may_manage)
+            yield machines.not_back(machine, "", finding="", admins=admins)
         elif node.state is NodeState.DEAD:
             yield machines.lost(machine, "", finding="")
     for site, names in sorted(unreachable.items()):

@@ -13,8 +13,8 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.alerts import AlertEvent
 
 MAX_URLS = 16
-_DEFAULT_EVENTS = tuple(event for event in AlertEvent if event is not AlertEvent.JOB_SCOUTED)
-"""This default is released, so the newer event has a setting of its own."""
+_DEFAULT_EVENTS = tuple(AlertEvent)[: list(AlertEvent).index(AlertEvent.JOB_SCOUTED)]
+"""This default is released, so each newer event has a setting of its own, or comes with an older event."""
 _URL = re.compile(r"[A-Za-z][A-Za-z0-9]{1,31}://[^\x00-\x1f]{0,4000}")
 
 
@@ -65,7 +65,12 @@ class NotifyConfig:
     def event_bits(self) -> int:
         """The events that this node sends, as it gossips them."""
         scouted = (AlertEvent.JOB_SCOUTED,) if self.scouts and self.events else ()
-        return sum({event.bit for event in (*self.events, *scouted)}) if self.urls or self.command else 0
+        commands = (AlertEvent.DELIVERY_COMMAND_FAILED,) if AlertEvent.JOB_FAILED in self.events else ()
+        return (
+            sum({event.bit for event in (*self.events, *scouted, *commands)})
+            if self.urls or self.command
+            else 0
+        )
 
     @property
     def group_number(self) -> int:

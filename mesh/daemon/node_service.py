@@ -152,6 +152,7 @@ class NodeService:
         self.watched_folders = WatchedFolders(node.revision.bump)
         unsettled = UnsettledJobs(node.jobs, node.listeners, self._job_status)
         self.deliveries.on_problem = unsettled.mark
+        self.deliveries.on_command_failure = self.monitoring.journal.report_failed_command
         self.problems: ProblemCollector = ProblemCollector(
             farm_sources(node, self.monitoring.problems, self._drive_problems, self.watched_folders.problems),
             unsettled,
@@ -172,6 +173,7 @@ class NodeService:
         self.projects: ProjectUploads = ProjectUploads(node)
         self.exports: Exports = Exports(node, self.projects)
         self.web: WebService = WebService(WebHost.of(node), self._serve_site)
+        self.problems.add_source(self.web.problems)
         self.job_operations: NodeJobOperations = NodeJobOperations(node, self, self.requests, self._view)
 
     async def _serve_site(self, shared: bool, task_status: trio.TaskStatus[WebSite]) -> None:

@@ -34,7 +34,9 @@ def services_of(
     if config.metrics.address is not None:
         yield Service("metrics", monitoring.serve_metrics)
     if cloud.pool or cloud.start or cloud.stop or cloud.partition:
-        yield Service("cloud machines", CloudPool(node, monitoring.journal, api.administration).run)
+        pool = CloudPool(node, monitoring.journal, api.administration)
+        api.problems.add_source(pool.troubles.problems)
+        yield Service("cloud machines", pool.run)
     node.orders.pool_engines = PoolRenderers(node).expected
     if cloud.temporary or node.identity.is_pool_worker:
         prepare_handover(node)

@@ -16,6 +16,7 @@ class AlertEvent(StrEnum):
     MACHINE_LOST = "machine-lost"
     DISK_LOW = "disk-low"
     JOB_SCOUTED = "job-scouted"
+    DELIVERY_COMMAND_FAILED = "delivery-command-failed"
 
     @classmethod
     def named(cls, name: str) -> AlertEvent | None:
@@ -29,7 +30,7 @@ class AlertEvent(StrEnum):
     @property
     def lasts(self) -> bool:
         """Whether it is a condition that can go away again."""
-        return self not in (AlertEvent.JOB_DELIVERED, AlertEvent.JOB_FAILED, AlertEvent.JOB_SCOUTED)
+        return self in (AlertEvent.JOB_STALLED, AlertEvent.MACHINE_LOST, AlertEvent.DISK_LOW)
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,6 +19,8 @@ _FRAMES_UNTIL_OVERDUE = 2
 _FRAMES_UNTIL_LATE = 10
 """A processor may need several times as long as a graphics card, and that is no trouble."""
 _MIN_LATE_SECONDS = 60.0
+PROGRESS_SECONDS = 60.0
+"""A late frame that has reported progress within this time is slow, and does not hang."""
 _MAX_RESTARTS = 100
 """A program that has restarted its count more often may be retrying for ever."""
 

@@ -172,8 +172,8 @@ class Node(NodeParts):
                     self._transport.use(self.identity)
             case KeyLearned() | KeyInUse() | KeyForgotten():
                 self.credentials.notice(news)
-            case gossip.MemberUp(node=node):  # connections had to fail while it was off
-                self._transport.forget_failures(node)
+            case gossip.MemberUp(node=node, boot=boot):
+                self._transport.note_return(node, boot)
             case gossip.MemberDown(node=node):
                 self._transport.drop(node)
             case gossip.SiteLost(site=site):  # it may return at another address

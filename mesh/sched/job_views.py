@@ -6,6 +6,7 @@ from collections.abc import Iterable, Iterator
 from itertools import chain
 
 from mesh.model.needs import unmet
+from mesh.model.stalls import PROGRESS_SECONDS
 from mesh.sched.events import PeerInfo
 from mesh.sched.fairness.blockers import Blockers
 from mesh.sched.fairness.ranking import is_readable, waits_for
@@ -15,7 +16,7 @@ from mesh.sched.state.core import Core
 from mesh.sched.state.dependencies import dependencies
 from mesh.sched.state.estimates import seconds_to_end
 from mesh.sched.state.job import Job
-from mesh.sched.state.stalls import is_late, stalled_for
+from mesh.sched.state.stalls import is_late, is_progressing, stalled_for
 from mesh.sched.state.stored import SceneState
 from mesh.sched.storage.copy_views import is_restoring
 from mesh.sched.storage.part_copies import lost_parts, uncopied_parts
@@ -246,6 +247,7 @@ def activities_in(core: Core, job: Job) -> list[ActivityView]:
             0.0 if run.queued else core.now - run.started_at,
             not (run.queued or run.rendered)
             and is_late(job, core.now - run.started_at, is_overdue=run.is_overdue),
+            is_progressing(core, run),
         )
         for run in job.work.runs.values()
         if run.start < run.stop
@@ -260,6 +262,7 @@ def activities_in(core: Core, job: Job) -> list[ActivityView]:
             activity.stalled_for,
             age,
             is_late(job, age, is_overdue=activity.is_overdue),
+            activity.is_progressing and core.now - claim.at < PROGRESS_SECONDS,
         )
         for node, claim in job.replica.claims.items()
         for activity in claim.activities

@@ -48,6 +48,8 @@ class ActivityView:
     """The seconds since it was started."""
     is_late: bool = False
     """It is overdue, or has run for far longer than any finished frame of its job."""
+    is_progressing: bool = False
+    """As in `Activity`."""
 
 
 @dataclass(frozen=True, slots=True)

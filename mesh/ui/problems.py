@@ -13,6 +13,7 @@ from dataclasses import replace
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.problems.fix import Fix
+from mesh.model.problems.kind import with_proposals
 from mesh.model.problems.problem import Outlook, Problem, SubjectKind, Topic
 from mesh.model.requests import RequestState
 from mesh.model.status import ENDED, JobState, JobStatus, NodeStatus
@@ -110,6 +111,15 @@ def problems_beside_row(job: JobStatus) -> list[Problem]:
 def problems_while_following(job: JobStatus) -> list[Problem]:
     """For a command that waits for the job. Once that has ended, its summary has the problems of the frames."""
     return [problem for problem in job.problems if problem.topic != Topic.FRAMES or job.state not in ENDED]
+
+
+def lack_of_machines(job: JobStatus) -> str:
+    """Explain that no machine can render the job, or return an empty string. The answer to a change needs this, because the
+    job's problem appears only once it is due and its running frames have stopped."""
+    machines = job.machines
+    if machines is None or machines.able:
+        return ""
+    return with_proposals(machines.reasons, machines.fixes)
 
 
 def failure_notices(job: JobStatus, name: str) -> list[Notice]:

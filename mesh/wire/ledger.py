@@ -288,6 +288,8 @@ class Activity:
     """The time without progress, if the user should be notified of it. Otherwise 0."""
     is_queued: bool = added(False)
     """It waits in the engine behind another unit, and `age` is the time since it was queued."""
+    is_progressing: bool = added(False)
+    """It has run for long, and has reported progress lately."""
 
 
 @dataclass(frozen=True, slots=True)

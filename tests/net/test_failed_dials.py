@@ -1,7 +1,9 @@
 """When failed connections to a peer count as a problem."""
 
+import pytest
+
 from mesh.model.ids import NodeId
-from mesh.net.links.failed_dials import LASTING_SECONDS, STALE_SECONDS, FailedDials
+from mesh.net.links.failed_dials import FLAPPING_SECONDS, LASTING_SECONDS, STALE_SECONDS, FailedDials
 
 PEER = NodeId(b"p" * 32)
 
@@ -28,3 +30,19 @@ def test_failures_that_last_count_until_a_connection_works() -> None:
 def test_old_failures_prove_nothing() -> None:
     assert not failed_at(0, LASTING_SECONDS).lasting(LASTING_SECONDS + STALE_SECONDS)
     assert not failed_at(0, STALE_SECONDS).lasting(STALE_SECONDS)
+
+
+@pytest.mark.parametrize(
+    ("boot", "pause", "counts"),
+    [(1, 45, True), (2, 45, False), (1, FLAPPING_SECONDS, False)],
+    ids=["behind a firewall", "restarted", "asleep again"],
+)
+def test_only_a_return_that_is_soon_repeated_excuses_no_failure(
+    boot: int, pause: float, counts: bool
+) -> None:
+    dials = failed_at(0, LASTING_SECONDS)
+    dials.note_return(PEER, 1, 30)
+    assert not dials.lasting(30)
+    dials.record(PEER, 35)
+    dials.note_return(PEER, boot, now := 30 + pause)
+    assert (bool(dials.lasting(now)), dials.is_flapping(PEER, now)) == (counts, counts)

@@ -56,7 +56,7 @@ def farm_findings(*examined):
     comparison = FarmComparison([one.member for one in examined], examined)
     findings = []
     for examination in examined:
-        problem = offline_problem(examination.member, None, may_manage=True)
+        problem = offline_problem(examination.member, None, admins="")
         results = comparison.results(examination, [problem] if problem else [])
         findings += [(examination.member.name, found) for found in results if found.fix]
     return findings

@@ -80,7 +80,7 @@ def machines(*peers, job=SHOT, policy=None, is_admin=True, entries=None):
     )
     advisor = InstallAdvisor(
         ME,
-        is_admin,
+        "" if is_admin else "desk",
         lambda node: PROFILES.get(node.strip()),
         lambda node: b"mac" in node,
         reasons.subject,
@@ -154,10 +154,24 @@ def test_the_status_names_each_reason_and_proposes_what_reaches_more_machines():
     ("other", "given", "fixes"),
     [
         (peer("pc", "5.2.0"), {}, ["Install Blender 4.5.9 on pc"]),
-        (peer("pc"), {"is_admin": False}, ["Install Blender 4.5.9 on pc (run this on an admin node)"]),
+        (
+            peer("pc"),
+            {"is_admin": False},
+            ["Install Blender 4.5.9 on pc (ask the admin of desk) (run this on an admin node)"],
+        ),
         (peer("private"), {}, ["Run `mesh engines install blender 4.5.9` on private"]),
         (peer("auto"), {}, ["Blender 4.5.9 will be installed automatically on auto"]),
-        (peer("failed"), {}, ["Install Blender 4.5.9 on failed"]),
+        (
+            peer("failed"),
+            {},
+            [
+                "Install Blender 4.5.9 on failed",
+                (
+                    "First correct the cause of the last attempt's failure on failed. "
+                    "Blender 4.5.9 could not be installed: see the log of its node"
+                ),
+            ],
+        ),
         (peer("mac"), {}, ["Install Blender 4.5.9 on mac, and then mix builds"]),
         (peer("mac"), {"job": MIXED}, ["Install Blender 4.5.9 on mac"]),
         (peer("mac", "4.5.9-arm64"), {"job": replace(SHOT, frames=(1,))}, []),

@@ -29,7 +29,10 @@ JOB_FILE = f'file = "scene.txt"\nengine = "command"\ntemplate = "paint"\nresolut
 class _AtOnce(Executor):
     def submit(self, function, /, *arguments):
         future = Future()
-        future.set_result(function(*arguments))
+        try:
+            future.set_result(function(*arguments))
+        except OSError as error:
+            future.set_exception(error)
         return future
 
 

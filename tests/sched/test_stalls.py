@@ -164,6 +164,23 @@ def test_a_frame_is_late_beside_a_quick_frame_but_not_beside_a_quick_piece(bucke
     assert any("--frame-timeout" in fix.command for fix in overdue.fixes) == is_late
 
 
+def test_a_late_frame_is_offered_a_limit_only_while_it_makes_no_progress():
+    bench = Bench(config=FEW_TIMERS)
+    job = bench.submit(manifest(frames=2, buckets=4))
+    bench.tell(RenderDone(job, Unit(1, 0, 4), bench.render().attempt, b"a" * 32, 10, 2.0))
+    render = bench.render()
+
+    def actions():
+        (late,) = late_problems(bench, job)
+        return [fix.action for fix in late.fixes]
+
+    compute(bench, render, 2 * MINUTE)
+    bench.tell(RenderProgress(job, render.unit, render.attempt, 0.25))
+    assert actions() == ["frame-log"]
+    compute(bench, render, 2 * MINUTE)
+    assert actions() == ["frame-log", "edit"]
+
+
 def test_a_frame_that_another_node_has_only_queued_is_not_late():
     bench = Bench(config=FEW_TIMERS, slots=0)
     bench.peer(A)

@@ -63,7 +63,7 @@ def test_a_command_is_whole_or_absent(length):
 
 def test_a_machine_gets_and_loses_a_problem_and_its_key_runs_the_fix():
     zeno = node_status("zeno")
-    fix = resume_machines([bytes.fromhex(zeno.node)], may_manage=True).offer("Resume it")
+    fix = resume_machines([bytes.fromhex(zeno.node)], admins="").offer("Resume it")
     problem = problem_with(ProblemSubject(SubjectKind.MACHINE, zeno.node, "zeno"), fix)
     view = View(nodes=(node_status("ada", is_me=True), zeno), problems=(problem,))
     assert "zeno" in view.lines[3] and view.text.count("it is broken") == 1

@@ -36,7 +36,7 @@ from mesh.ui.job_rows import (
     share_table,
     shared_frames_note,
 )
-from mesh.ui.problems import notice_of, scene_warnings
+from mesh.ui.problems import lack_of_machines, notice_of, scene_warnings
 
 
 @click.command(cls=MeshCommand)
@@ -197,6 +197,8 @@ def _action(action: JobAction, about: str) -> click.Command:
                     else:
                         for one in _affected(before, action):
                             click.echo(action_outcome(action, one))
+                        if action is JobAction.RESUME and (lack := lack_of_machines(status)):
+                            click.echo(f"Note: {lack}.", err=True)
         mistakes.tell()
 
     act.__doc__ = (

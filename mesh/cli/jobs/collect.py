@@ -30,6 +30,7 @@ from mesh.model.frames import format_frames, frames_in_words, parse_frames
 from mesh.model.kinds import Kind
 from mesh.model.look import Look
 from mesh.model.problems.actions import job_command
+from mesh.model.problems.kinds.deliveries import command_failed
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import harmless
@@ -370,6 +371,7 @@ def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as
         raise click.UsageError(
             f"{job.name} is written only to {job.destination}. Use `mesh package` for another folder."
         )
+    repeats_command = any(problem.kind == command_failed.name for problem in job.problems)
     with connect() as client:
         before = DeliveryDetail() if is_new_place else remembered(client, job.job)
         old = before.destination
@@ -385,6 +387,8 @@ def _deliver(job: JobStatus, destination: Destination, *, is_new_place: bool, as
         JsonReport().delivering(job)
     elif job.delivery in UNDER_WAY:
         click.echo(_what_the_node_does(job, before, after))
+    elif repeats_command:
+        click.echo(f"This machine's node runs the [delivery] command for {job.name} again.")
     else:
         click.echo(f"No rendered frame of {job.name} that you asked for is missing in {job.destination}.")
     for movie in movies:

@@ -19,6 +19,7 @@ from mesh.model.status import JobStatus
 from mesh.model.words import listed, plural
 from mesh.ui.job_commands import job_command
 from mesh.ui.job_facts import treatment
+from mesh.ui.problems import lack_of_machines
 
 
 @click.command(cls=MeshCommand, checks=True)
@@ -181,7 +182,9 @@ def _report(status: JobStatus, change: JobChange, as_json: bool) -> None:
         )
     elif change.first and status.queue is None:
         click.echo("It will go first in its queue once it can run.")
-    if status.waiting:
+    if change.exclude and (lack := lack_of_machines(status)):
+        click.echo(f"Note: {lack}.", err=True)
+    elif status.waiting:
         click.echo(f"Note: {status.waiting}.", err=True)
     elif status.frames_failed:
         failed = plural(status.frames_failed, "failed frame")

@@ -16,6 +16,7 @@ from mesh.cli.shared.notices import print_notices
 from mesh.cli.shared.numbers import Whole
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.kinds import RULES
+from mesh.model.problems.kinds.services import cloud_failing
 from mesh.model.problems.problem import Problem, SubjectKind
 from mesh.model.status import ENDED, JobState, JobStatus
 from mesh.model.verdict import Verdict
@@ -141,7 +142,7 @@ def jobs(
     with connect() as client:
         found = client.jobs(choice if as_json and not verdicts else replace(choice, states=(), last=0))
         # A job file that was not submitted has no row, and its author looks for it here.
-        unsubmitted = [] if as_json else _of_watched_folders(client.problems())
+        unsubmitted = [] if as_json else _of_farm_for_jobs(client.problems())
     found = found if as_json else tuple(map(as_shown, found))
     if states:
         found = tuple(job for job in found if job.state in choice.states or job.verdict in verdicts)
@@ -171,8 +172,13 @@ def jobs(
     print_notices(map(notice_of, unsubmitted))
 
 
-def _of_watched_folders(problems: Sequence[Problem]) -> list[Problem]:
-    return [problem for problem in problems if problem.subject.kind == SubjectKind.WATCHED_FOLDER]
+def _of_farm_for_jobs(problems: Sequence[Problem]) -> list[Problem]:
+    """Watched folders bring jobs and the cloud brings machines, so their problems explain what is missing from the list."""
+    return [
+        problem
+        for problem in problems
+        if problem.subject.kind == SubjectKind.WATCHED_FOLDER or problem.kind == cloud_failing.name
+    ]
 
 
 def _most_wanted(found: Sequence[JobStatus]) -> Sequence[JobStatus]:

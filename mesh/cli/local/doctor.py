@@ -5,7 +5,7 @@ from __future__ import annotations
 import logging
 import sys
 from collections import Counter
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from functools import partial
 from itertools import groupby
@@ -25,6 +25,7 @@ from mesh.model.problems.kinds.machines import settings_invalid
 from mesh.model.problems.problem import Outlook
 from mesh.model.words import plural
 
+_MAX_JOBS = 3
 _STYLES = {Severity.OK: ("✓", "green"), Severity.WARNING: ("!", "yellow"), Severity.PROBLEM: ("✗", "red")}
 
 
@@ -124,12 +125,28 @@ def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
         shown = [one for one in checks if one.severity is not Severity.OK or detailed in (None, machine)]
         summary = checks[0].message if len(checks) == 1 else f"All {len(checks)} checks passed."
         click.echo(click.style(machine, bold=True) + ("" if shown else f": {summary}"))
-        for one in shown:
+        for one in _with_few_jobs(shown):
             mark, colour = _STYLES[one.severity]
             click.echo(f"  {click.style(mark, fg=colour)} {one.check:<12}  {one.message}")
             if one.fix:
                 click.echo(f"    {'':<12}  {_fix_line(one)}")
     click.echo(f"\n{_summary(results)}")
+
+
+def _with_few_jobs(results: Sequence[CheckResult]) -> Iterator[CheckResult]:
+    """A film has dozens of jobs with the same problem, which would bury the findings about machines."""
+    totals = Counter(result.kind for result in results if result.check == "jobs")
+    seen: Counter[str] = Counter()
+    for result in results:
+        is_one_of_many = result.check == "jobs" and result.kind and totals[result.kind] > _MAX_JOBS
+        seen[result.kind] += 1
+        if not is_one_of_many:
+            yield result
+        elif seen[result.kind] == 1:
+            others = (
+                f"{totals[result.kind] - 1} more jobs have this kind of problem, and `mesh jobs` lists them."
+            )
+            yield replace(result, message=f"{result.message} {others}")
 
 
 def _summary(results: Sequence[CheckResult]) -> str:

@@ -16,7 +16,6 @@ from mesh.model.problems.fix import Action, FixRequest, FixRole, command_line
 from mesh.model.problems.problem import ProblemSubject, SubjectKind
 from mesh.model.words import plural
 
-_ADMINS = "an admin node"
 _LIFTS: dict[str, tuple[str, tuple[str, ...], dict[str, Any]]] = {
     "after": ("Start Anyway", ("--after", "none"), {"after": []}),
     "frames": ("Allow All Frames", ("--frames", "all"), {"frames": ""}),
@@ -173,7 +172,7 @@ def look_at(*arguments: str, where: str = "") -> Action:
     return Action(arguments[0], "", arguments, FixRole.VIEWER, where=where)
 
 
-def resume_machines(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+def resume_machines(nodes: Sequence[NodeId], *, admins: str) -> Action:
     ids = [node.hex() for node in nodes]
     return Action(
         "resume-machines",
@@ -181,12 +180,11 @@ def resume_machines(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
         ("machine", "resume", *map(short, nodes)),
         FixRole.ADMIN,
         FixRequest("/v1/machines/resume", {"names": ids}),
-        where="" if may_manage else _ADMINS,
         nodes=tuple(ids),
-    )
+    ).for_admins(admins)
 
 
-def lift_schedules(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+def lift_schedules(nodes: Sequence[NodeId], *, admins: str) -> Action:
     ids = [node.hex() for node in nodes]
     confirm = "The machines then render at all hours, also other jobs, until you set their schedules again."
     return Action(
@@ -195,12 +193,11 @@ def lift_schedules(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
         ("machine", "set", *map(short, nodes), "--schedule", "always"),
         FixRole.ADMIN,
         FixRequest("/v1/machines/set", {"names": ids, "settings": {"schedule": "always"}}, confirm),
-        where="" if may_manage else _ADMINS,
         nodes=tuple(ids),
-    )
+    ).for_admins(admins)
 
 
-def lift_memory_limits(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+def lift_memory_limits(nodes: Sequence[NodeId], *, admins: str) -> Action:
     ids = [node.hex() for node in nodes]
     confirm = (
         "Renderers may then use all memory of the machines, also for other jobs, until you set a limit again."
@@ -211,9 +208,8 @@ def lift_memory_limits(nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
         ("machine", "set", *map(short, nodes), "--memory", "0"),
         FixRole.ADMIN,
         FixRequest("/v1/machines/set", {"names": ids, "settings": {"memory": "0"}}, confirm),
-        where="" if may_manage else _ADMINS,
         nodes=tuple(ids),
-    )
+    ).for_admins(admins)
 
 
 def free_machine(where: str = "") -> Action:
@@ -221,7 +217,7 @@ def free_machine(where: str = "") -> Action:
     return Action("free", "Free This Machine", ("free",), FixRole.WORKER, FixRequest("/v1/free"), where=where)
 
 
-def install_blender(release: str, nodes: Sequence[NodeId], *, may_manage: bool) -> Action:
+def install_blender(release: str, nodes: Sequence[NodeId], *, admins: str) -> Action:
     """Without `nodes`, it is installed on all machines."""
     ids = [node.hex() for node in nodes]
     targets = tuple(map(short, nodes)) or ("--all",)
@@ -231,7 +227,6 @@ def install_blender(release: str, nodes: Sequence[NodeId], *, may_manage: bool) 
         ("machine", "install", *targets, "--blender", release),
         FixRole.ADMIN,
         FixRequest("/v1/machines/install", {"names": ids, "all": not ids, "blender": release}),
-        where="" if may_manage else _ADMINS,
         build=release,
         nodes=tuple(ids),
-    )
+    ).for_admins(admins)

@@ -11,6 +11,8 @@ from mesh.errors import MarkedText, MessagePart, marked, marks_of
 from mesh.lazy.dataclasses import dataclass
 from mesh.system import commands
 
+ANY_ADMIN = "an admin node"
+
 
 class FixRole(StrEnum):
     """The lowest role that may run a fix. A terminal and the add-on act as the machine's own user, who has all of them."""
@@ -102,12 +104,18 @@ class Action:
     asks: str = ""
     build: str = ""
     nodes: tuple[str, ...] = ()
+    admins: str = ""
+    """The machines whose users to ask, if only an admin may run it and this node is none."""
+
+    def for_admins(self, admins: str) -> Action:
+        """`admins` names the admins' machines. It is empty if this node may run the action."""
+        return replace(self, where=ANY_ADMIN, admins=admins) if admins else self
 
     def offer(self, text: str) -> Fix:
         """`text` says what the action achieves, in the imperative and without a full stop."""
         return Fix(
             self.name,
-            text,
+            text if self.admins in ("", ANY_ADMIN) else f"{text} (ask the admin of {self.admins})",
             self.label,
             command_line(self.arguments),
             self.arguments,

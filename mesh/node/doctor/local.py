@@ -26,7 +26,7 @@ from mesh.media.codecs import codec_version
 from mesh.model.alerts import SendResult
 from mesh.model.doctor import CheckResult, failed, passed, warned
 from mesh.model.ids import NodeId
-from mesh.model.problems.kinds import certificates, machines, templates
+from mesh.model.problems.kinds import certificates, machines, services, templates
 from mesh.model.problems.kinds.machines import restart_words
 from mesh.model.words import listed, size
 from mesh.node.doctor.findings import result_of
@@ -289,6 +289,7 @@ def check_notify(paths: Paths, config: NodeConfig, results: Sequence[SendResult]
         errors["the command"] = "its program was not found"
     for destination, error in errors.items():
         fix = f"Correct it under [notify] in {paths.config_file}, {restart_words(config.name)}, and run `mesh notify test`."
-        yield failed("notify", f"Notifications to {destination} fail: {error}.", fix)
+        result = failed("notify", f"Notifications to {destination} fail: {error}.", fix)
+        yield replace(result, kind=services.notifications_failing.name)
     if results and not errors:
         yield passed("notify", f"Notifications go to {listed(result.destination for result in results)}.")

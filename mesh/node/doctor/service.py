@@ -87,8 +87,6 @@ class Doctor:
         self._settings = SettingsWatch(node)
         self.all_problems: Callable[[], Iterable[Problem]] = tuple
         """Returns the collector's list."""
-        self.port_problems: list[CheckResult] = []
-        """Ports that the node could not open, and runs without."""
         self.folders: Callable[[], list[Path]] = list
         """Returns the folders to which the node delivers frames, or from which it reads scenes."""
         self._asked: dict[tuple[NodeId, int], _Asked] = {}
@@ -232,7 +230,7 @@ class Doctor:
             open_commands=(tcp, udp, discovery),
             reached=None,
         )
-        return answer, [listening, *self.port_problems, services, *results]
+        return answer, [listening, services, *results]
 
     async def _disk_checkup(self) -> CheckupAnswer:
         checks = check_disks(self._node.paths, self._node.config)

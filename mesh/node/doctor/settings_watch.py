@@ -33,8 +33,17 @@ _READ_AT_START = (
     "listen",
     "cache",
     "watch",
+    "seeds",
+    "discovery",
+    "installs",
+    "delivery",
+    "notify",
+    "metrics",
+    "web",
+    "paths",
+    "frames_at_once",
 )
-"""The settings that decide what a node renders and where. Commands read some of the others from the file, so those apply at once."""
+"""The settings whose change a user expects to see. Commands read some of the others from the file, so those apply at once."""
 
 
 class SettingsWatch:

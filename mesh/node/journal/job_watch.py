@@ -19,6 +19,7 @@ from mesh.model.alerts import AlertEvent
 from mesh.model.controls import ScoutStatus
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.ids import JobId, short
+from mesh.model.problems.kinds.deliveries import command_failed
 from mesh.model.problems.kinds.job_controls import awaits_review, scouts_limited
 from mesh.model.problems.kinds.job_data import frames_offline_for_now
 from mesh.model.problems.kinds.job_dependencies import after_blocked
@@ -196,6 +197,16 @@ class JobWatch:
         )
         text = f"{review.message}.{last}" if last else review.message
         self._writer.raise_alert(key, _alert(event, view, "is paused for review", text), unix_ms())
+
+    def raise_failed_command(self, job: JobId, reason: str) -> None:
+        """Each run of the command is an episode of its own."""
+        if view := self._views.job(job):
+            event, now = AlertEvent.DELIVERY_COMMAND_FAILED, unix_ms()
+            problem = command_failed(reasons(self._node).ref(view), reason=reason)
+            text = f"on {self._node.config.name}, {problem.message}"
+            self._writer.raise_alert(
+                alert_key(event, job, now), _alert(event, view, "has a failed delivery command", text), now
+            )
 
     def _set_stall(self, job: JobId, view: JobView | None) -> None:
         """Raise the alert for the job's present stall, if there is one, and clear those for earlier ones."""

@@ -20,6 +20,7 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.alerts import AlertEvent
 from mesh.model.features import Feature
 from mesh.model.ids import NodeId
+from mesh.model.problems.fix import ANY_ADMIN
 from mesh.model.problems.kinds.machines import disk_low, machine_subject
 from mesh.model.problems.kinds.network import some_names
 from mesh.model.problems.problem import Problem
@@ -189,7 +190,7 @@ class MachineWatch:
                 site = site_problem(loss.site, names, node.members.members())
                 self._raise(loss, f"{site.subject.name} is unreachable", _text(site), some_names(names))
             # The reader may be at any machine, so neither this one's attempts nor its rights count.
-            elif problem := offline_problem(loss.member, None, may_manage=False):
+            elif problem := offline_problem(loss.member, None, admins=ANY_ADMIN):
                 self._raise(loss, f"{loss.member.name} is lost", _text(problem), loss.member.name)
 
     def _raise(self, loss: _Loss, title: str, text: str, name: str) -> None:

@@ -34,6 +34,11 @@ _STYLES = {
     AlertEvent.MACHINE_LOST: ("warning", "A machine is lost", "{} machines are lost"),
     AlertEvent.DISK_LOW: ("warning", "A disk is nearly full", "{} disks are nearly full"),
     AlertEvent.JOB_SCOUTED: ("info", "A job is paused for review", "{} jobs are paused for review"),
+    AlertEvent.DELIVERY_COMMAND_FAILED: (
+        "failure",
+        "A delivery command has failed",
+        "{} delivery commands have failed",
+    ),
 }
 """For each event: Apprise's type of notification, a title without names, and the title for several alerts."""
 

@@ -19,6 +19,9 @@ from mesh.journal.notifier import NotifierConfig, NotifierState
 from mesh.journal.table import JournalTable, name_of
 from mesh.model.alerts import AlertEvent, SendResult
 from mesh.model.features import Feature
+from mesh.model.ids import JobId
+from mesh.model.problems.kinds.machines import machine_subject
+from mesh.model.problems.kinds.services import notifications_failing
 from mesh.model.problems.problem import Problem
 from mesh.net.discovery.saved import saved_addresses
 from mesh.node.errors import ServiceDown
@@ -79,7 +82,17 @@ class JournalService:
 
     def problems(self) -> list[Problem]:
         low_disk = self._machines.low_disk if self.loaded.is_set() else None
-        return [low_disk] if low_disk else []
+        machine = machine_subject(self._node.me, self._node.config.name)
+        failing = [
+            notifications_failing(machine, destination=destination, reason=error)
+            for destination, error in self.errors.items()
+        ]
+        return [low_disk, *failing] if low_disk else failing
+
+    def report_failed_command(self, job: JobId, reason: str) -> None:
+        """Raise the alert that the `[delivery]` command has failed. Only this machine knows that."""
+        if self.loaded.is_set():
+            self._jobs.raise_failed_command(job, reason)
 
     async def run(self) -> None:
         """Serve until cancelled. The journal is read in a thread, so that a large one does not delay the node's start."""
@@ -265,7 +278,6 @@ class JournalService:
         self.record(results)
         if not all(result.error for result in results):
             self._node.event_log.say("notified", f"sent a notification: {notification.title}")
-            self._node.revision.bump()
         return [target for target, result in zip(targets, results, strict=True) if result.error]
 
     def record(self, results: Sequence[SendResult]) -> None:
@@ -277,6 +289,7 @@ class JournalService:
                 self.errors[result.destination] = result.error
                 text = f"a notification to {result.destination} under [notify] failed: {result.error}"
                 self._node.event_log.warn("notify-failed", f"{text}. Correct it, and run `mesh notify test`")
+        self._node.revision.bump()
 
     async def _keep_saving(self) -> None:
         while True:

@@ -179,8 +179,12 @@ class Transport:
         """Return the nodes to which every recent connection has failed, on all routes."""
         return self._links.failed_dials.lasting(trio.current_time())
 
-    def forget_failures(self, node: NodeId) -> None:
-        self._links.failed_dials.forget(node)
+    def note_return(self, node: NodeId, boot: int) -> None:
+        self._links.failed_dials.note_return(node, boot, trio.current_time())
+
+    def is_flapping(self, node: NodeId) -> bool:
+        """Return whether gossip keeps losing and finding the node, while no connection to it opens."""
+        return self._links.failed_dials.is_flapping(node, trio.current_time())
 
     @property
     def flows(self) -> tuple[Flow, ...]:

@@ -174,12 +174,15 @@ class OrderAgent:
                 "wake-failed", f"the packet to wake {profile.name} was not sent: {error.strerror}"
             )
 
+    async def restart_obstacle(self) -> str:
+        """Return why this node would not start again, or an empty string."""
+        return await trio.to_thread.run_sync(self._why_not_restart, abandon_on_cancel=True)
+
     async def _check_restarts(self) -> None:
         while True:
             self._check_due = trio.Event()
             if (order := self._orders.local.unchecked_restart) is not None:
-                obstacle = await trio.to_thread.run_sync(self._why_not_restart, abandon_on_cancel=True)
-                self._feed(ev.RestartChecked(order, obstacle))
+                self._feed(ev.RestartChecked(order, await self.restart_obstacle()))
             await self._check_due.wait()
 
     async def _tell_time(self) -> None:

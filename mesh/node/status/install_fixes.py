@@ -20,6 +20,7 @@ from mesh.model.manifest import Manifest
 from mesh.model.problems.actions import install_blender
 from mesh.model.problems.fix import Fix, advice
 from mesh.model.status import Stage
+from mesh.model.words import harmless
 from mesh.sched.eligibility import NodeGroup
 from mesh.wire.orders import MachineProfile
 
@@ -39,7 +40,8 @@ class _Route(IntEnum):
 @dataclass(frozen=True, slots=True)
 class InstallAdvisor:
     me: NodeId
-    is_admin: bool
+    admins: str
+    """The machines of the admins. It is empty if this node is one."""
     profile: Callable[[NodeId], MachineProfile | None]
     is_mac: Callable[[NodeId], bool]
     subject: Callable[[Sequence[NodeId]], str]
@@ -75,6 +77,18 @@ class InstallAdvisor:
         for (must_mix, route), nodes in sorted(chosen.items()):
             named = [] if (must_mix, route) in sampled else sorted(nodes)
             yield self._fix(route, release, named, ", and then mix builds" if must_mix else "")
+            if route in (_Route.ORDER, _Route.BY_HAND):
+                yield from islice(self._failed_attempts(release, nodes), 1)
+
+    def _failed_attempts(self, release: str, nodes: Sequence[NodeId]) -> Iterator[Fix]:
+        """Repeating an installation does not help until the cause of its failure is gone."""
+        for node in sorted(nodes):
+            for attempt in (self.profile(node) or MachineProfile()).installs:
+                if attempt.state == InstallState.FAILED and matches(release, attempt.version):
+                    failure = harmless(str(attempt)).rstrip(".")
+                    yield advice(
+                        f"First correct the cause of the last attempt's failure on {self.subject([node])}. {failure}"
+                    )
 
     def _processor(self, group: NodeGroup, node: NodeId) -> str:
         """How a new build's name would end there. A machine that has no Blender yet may be judged by its system."""
@@ -126,5 +140,5 @@ class InstallAdvisor:
                     then=then,
                 )
             )
-        action = install_blender(release, nodes, may_manage=self.is_admin or nodes == [self.me])
+        action = install_blender(release, nodes, admins="" if nodes == [self.me] else self.admins)
         return action.offer(f"{action.label} on {who or 'all machines'}{then}")

@@ -45,8 +45,6 @@ class JobContext:
     """Returns the features of each release that is online."""
     lasting_hold: Callable[[NodeId], Hold] = lambda _node: Hold.NONE
     """Returns a node's hold if only a person can end it."""
-    manages: Callable[[NodeId], bool] = lambda _node: True
-    """Returns whether this node may send orders to a machine."""
     me: NodeId | None = None
     namesake: Callable[[NodeId], NodeId | None] = lambda _removed: None
     """Returns the member that has the name of a removed node."""
@@ -74,6 +72,12 @@ class JobContext:
     """Returns the online machines that would have enough memory for a job without their `memory` setting."""
     reserved: Callable[[JobView], Sequence[NodeId]] = lambda _view: ()
     """Returns the online machines that could render a job if it asked for them."""
+    unlimited_memory: Callable[[NodeId], int] = lambda _node: 0
+    """Returns the bytes of memory that a machine would offer without its `memory` setting, or 0 if unknown."""
+    is_lost: Callable[[NodeId], bool] = lambda _node: False
+    """Returns whether a machine has stopped answering without saying goodbye."""
+    admins: Callable[[], str] = str
+    """Names the admins' machines. It returns an empty string if this node is one."""
 
     def ref(self, view: JobView) -> JobRef:
         return JobRef(
@@ -86,6 +90,10 @@ class JobContext:
         return (
             "" if self.may_control(submitter) else " or ".join((*self.members([submitter]), "an admin node"))
         )
+
+    def admins_for(self, machine: NodeId) -> str:
+        """Name the machines that may send orders to `machine`. Returns an empty string if this node may."""
+        return "" if machine == self.me else self.admins()
 
     def members(self, nodes: Iterable[NodeId]) -> list[str]:
         """The names of those nodes that have not been removed."""

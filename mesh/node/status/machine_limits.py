@@ -1,4 +1,4 @@
-"""Finds the online machines that only one of their own settings keeps from a job."""
+"""Finds the machines that only one of their own settings keeps from a job."""
 
 from __future__ import annotations
 
@@ -13,17 +13,21 @@ from mesh.sched.view_types import JobView
 
 
 def limited_machines(node: Node, view: JobView) -> list[NodeId]:
-    """Return the machines that have enough memory for the job, but may not use it."""
+    """Return the online machines that have enough memory for the job, but may not use it."""
     return [
         member.node
         for member in _suitable(node, view)
-        if (profile := node.core.orders.book.profile(member.node))
-        and member.meta.memory << 20 < view.memory <= profile.unlimited_memory << 20
+        if member.meta.memory << 20 < view.memory <= unlimited_memory(node, member.node)
     ]
 
 
+def unlimited_memory(node: Node, machine: NodeId) -> int:
+    profile = node.core.orders.book.profile(machine)
+    return profile.unlimited_memory << 20 if profile else 0
+
+
 def reserved_machines(node: Node, view: JobView) -> list[NodeId]:
-    """Return the machines that could render the job if it asked for them."""
+    """Return the online machines that could render the job if it asked for them."""
     return [
         member.node
         for member in _suitable(node, view)

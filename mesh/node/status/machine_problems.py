@@ -13,6 +13,7 @@ from mesh.identity.certificates import utc_now
 from mesh.identity.roles import Right, Role
 from mesh.model.ids import JobId, NodeId
 from mesh.model.problems.actions import JobRef
+from mesh.model.problems.fix import ANY_ADMIN
 from mesh.model.problems.kinds import certificates, machines, network
 from mesh.model.problems.problem import Problem
 from mesh.model.status import NodeState, Stage, WriteRefusal
@@ -27,7 +28,16 @@ from mesh.sites.diagnosis import Diagnosis, diagnose
 
 _DEATH_NEWS_MS = 120_000
 """Gossip's last news of a member is that of its death, which comes up to this long after it has stopped."""
+_MAX_ADMINS = 2
 _REFUSALS: dict[int, str] = {WriteRefusal.READ_ONLY: "read-only", WriteRefusal.NO_PERMISSION: "no permission"}
+
+
+def admins_to_ask(node: Node) -> str:
+    """Name some of the admins' machines, online ones if possible. It is empty if this node is an admin."""
+    if node.identity.may(Right.MANAGE):
+        return ""
+    admins = node.directory.admins() or node.trust.issuers.values()
+    return " or ".join(sorted(map(node.directory.node_name, admins))[:_MAX_ADMINS]) or ANY_ADMIN
 
 
 def newest_by_name(standing: RosterState) -> dict[str, NodeId]:
@@ -73,9 +83,9 @@ def unwritable_cause(node: Node, machine: NodeId) -> str:
 
 def is_unconnectable(node: Node, member: Member | None) -> bool:
     """Whether gossip shows that the member is running, although this node's connections to it keep failing."""
-    if member is None or member.state is not NodeState.ALIVE or not member.is_online:
+    if member is None or not member.is_online or member.node not in node.transport.unconnectable():
         return False
-    return member.node in node.transport.unconnectable()
+    return member.state is NodeState.ALIVE or node.transport.is_flapping(member.node)
 
 
 def bans(node: Node, banned: NodeId) -> Iterator[Problem]:
@@ -116,7 +126,7 @@ def key_problem(node: Node, member: Member) -> Problem | None:
     if utc_now() <= ends or role == Role.ADMIN or member.meta.temporary:
         return None
     expired = certificates.expired(machine, date=f"{ends:%Y-%m-%d}", role=role)
-    removal = machines.removal(machine, may_manage=node.identity.may(Right.MANAGE))
+    removal = machines.removal(machine, admins=admins_to_ask(node))
     return replace(expired, fixes=(*expired.fixes, removal.offer("If it is gone for good, remove it")))
 
 
@@ -142,14 +152,14 @@ def diagnosis_of_missed(node: Node, machine: NodeId) -> Diagnosis | None:
 
 
 def _absence(node: Node, member: Member, newest: Mapping[str, NodeId]) -> Problem | None:
-    may_manage = node.identity.may(Right.MANAGE)
+    admins = admins_to_ask(node)
     if successor := _successor(node, member, newest):
         return machines.reinstalled(
             machines.machine_subject(member.node, member.name),
             successor=machines.machine_subject(successor, member.name),
-            may_manage=may_manage,
+            admins=admins,
         )
-    return offline_problem(member, diagnosis_of(node, member), may_manage=may_manage)
+    return offline_problem(member, diagnosis_of(node, member), admins=admins)
 
 
 def _successor(node: Node, member: Member, newest: Mapping[str, NodeId]) -> NodeId | None:

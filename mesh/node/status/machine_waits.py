@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import replace
 
 from mesh.model.delivery import UNDER_WAY
@@ -25,6 +25,7 @@ from mesh.node.status.obstacles import (
     lacking_features,
     obstacle_list,
     other_devices,
+    template_and_version,
     why_stranded,
 )
 from mesh.sched.view_types import JobView, Obstacle
@@ -88,16 +89,13 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
         allow = job.restrict_to(list(dict.fromkeys(named)))
         return kinds.machine_reinstalled(job, allow, machine=context.node_name(old))
     if Obstacle.MEMORY in obstacles and (limited := context.limited(view)):
-        return kinds.memory_limited(
-            job,
-            memory_fix(context, limited),
-            machines=context.subject(limited),
-            gigabytes=gigabytes(view.memory),
-        )
+        return _memory_limited(context, view, limited, is_offline=False)
     offline = {node: memory for node, memory in context.offline(view).items() if node not in replaced}
     too_small = [node for node, memory in offline.items() if 0 < memory < view.memory]
     if suitable := [node for node in offline if node not in too_small]:
         return _offline_machines(context, view, suitable, reasons)
+    if limited := [node for node in too_small if context.unlimited_memory(node) >= view.memory]:
+        return _memory_limited(context, view, limited, is_offline=True)
     if view.on and not any(map(context.renders, view.on)):
         return kinds.machines_do_not_render(job, machines=tuple(context.members(view.on)))
     if view.waits.unequipped and obstacles <= {Obstacle.ENGINE, Obstacle.BUILD} and not too_small:
@@ -114,10 +112,23 @@ def unable_machines(context: JobContext, view: JobView) -> Problem:
     return kinds.no_machine(job, remedies, reasons=reasons)
 
 
+def _memory_limited(
+    context: JobContext, view: JobView, nodes: Sequence[NodeId], *, is_offline: bool
+) -> Problem:
+    return kinds.memory_limited(
+        context.ref(view),
+        memory_fix(context, nodes),
+        machines=context.subject(nodes),
+        gigabytes=gigabytes(view.memory),
+        is_offline=is_offline,
+    )
+
+
 def _renderer_missing(context: JobContext, view: JobView) -> Problem:
     job, manifest, machines = context.ref(view), view.manifest, _any_unequipped(context, view)
     if manifest.engine == "command":
-        return kinds.template_missing(job, template=manifest.build.partition(" ")[0], machines=machines)
+        template, version = template_and_version(manifest.build)
+        return kinds.template_missing(job, template=template, machines=machines, version=version)
     return kinds.renderer_missing(job, engine=manifest.engine, build=manifest.build, machines=machines)
 
 
@@ -153,7 +164,12 @@ def _offline_machines(context: JobContext, view: JobView, nodes: list[NodeId], r
     machines = " or ".join(names) if len(names) <= MAX_NAMED else f"one of {len(names)} offline machines"
     full = [node for node in willing if context.was_full(node)]
     return kinds.machines_off(
-        job, remedies, reasons=reasons, machines=machines, full=context.subject(full) if full else ""
+        job,
+        remedies,
+        reasons=reasons,
+        machines=machines,
+        full=context.subject(full) if full else "",
+        is_lost=all(map(context.is_lost, willing)),
     )
 
 

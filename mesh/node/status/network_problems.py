@@ -17,7 +17,7 @@ from mesh.sites.diagnosis import Diagnosis
 from mesh.sites.events import NOWHERE
 
 
-def offline_problem(member: Member, diagnosis: Diagnosis | None, *, may_manage: bool) -> Problem | None:
+def offline_problem(member: Member, diagnosis: Diagnosis | None, *, admins: str) -> Problem | None:
     """Return None if the member is not missed, or if its site's problem explains its absence."""
     if member.is_online:
         return None
@@ -28,7 +28,7 @@ def offline_problem(member: Member, diagnosis: Diagnosis | None, *, may_manage: 
     if member.state is not NodeState.DEAD or not member.is_expected:
         return None
     if member.absent:
-        return machines.not_back(machine, remedy, finding=finding, may_manage=may_manage)
+        return machines.not_back(machine, remedy, finding=finding, admins=admins)
     return machines.lost(machine, remedy, finding=finding)
 
 

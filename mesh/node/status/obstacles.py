@@ -91,10 +91,14 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
             return f"{who} {'is' if singular else 'are'} blocked after failures"
 
 
+def template_and_version(build: str) -> tuple[str, str]:
+    name, _, version = build.partition(" ")
+    return name, version.removeprefix("shipped").removeprefix("+")  # that marks an included template
+
+
 def _template(build: str) -> str:
     """Name the version too, because a machine may have the template with another one."""
-    name, _, version = build.partition(" ")
-    version = version.removeprefix("shipped").removeprefix("+")  # that marks an included template
+    name, version = template_and_version(build)
     return f"version {version} of the command template {name}" if version else f"the command template {name}"
 
 

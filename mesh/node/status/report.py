@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable
 from functools import cache, partial
 
-from mesh.identity.roles import Right
 from mesh.model.builds import mixes
 from mesh.model.delivery import DeliveryState
 from mesh.model.frames import format_frames, frames_in_words
@@ -34,8 +33,9 @@ from mesh.node.status.install_fixes import InstallAdvisor
 from mesh.node.status.job_machines import job_machines, with_places, with_unreachable
 from mesh.node.status.job_problems import job_problems
 from mesh.node.status.job_subject import subject_fields
-from mesh.node.status.machine_limits import limited_machines, reserved_machines
+from mesh.node.status.machine_limits import limited_machines, reserved_machines, unlimited_memory
 from mesh.node.status.machine_problems import (
+    admins_to_ask,
     bans,
     diagnosis_of_missed,
     expired_role,
@@ -129,7 +129,9 @@ def reasons(node: Node, job: Callable[[JobId], JobView | None] | None = None) ->
         offline=partial(offline_candidates, node),
         feature_sets=cache(lambda: set(map(node.core.membership.features, node.core.membership.alive()))),
         lasting_hold=partial(_lasting_hold, node),
-        manages=lambda machine: machine == node.me or node.identity.may(Right.MANAGE),
+        admins=partial(admins_to_ask, node),
+        unlimited_memory=partial(unlimited_memory, node),
+        is_lost=partial(_is_lost, node),
         me=node.me,
         namesake=partial(_namesake, node),
         expired_role=partial(expired_role, node),
@@ -172,6 +174,11 @@ def _namesake(node: Node, removed: NodeId) -> NodeId | None:
 def _was_full(node: Node, machine: NodeId) -> bool:
     member = node.core.membership.view(machine)
     return member is not None and member.meta.stage == Stage.FULL and not member.meta.write_refusal
+
+
+def _is_lost(node: Node, machine: NodeId) -> bool:
+    member = node.core.membership.view(machine)
+    return member is not None and member.state is NodeState.DEAD and member.is_expected
 
 
 def _hold_kind(node: Node, machine: NodeId) -> int:
@@ -332,7 +339,7 @@ def _machines(node: Node, view: JobView, told: WaitReasons) -> JobMachines:
 
     advisor = InstallAdvisor(
         node.me,
-        node.identity.may(Right.MANAGE),
+        told.admins(),
         node.core.orders.book.profile,
         is_mac,
         told.subject,

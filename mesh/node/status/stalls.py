@@ -54,6 +54,7 @@ def late_frames(
                 machines=tuple(sorted({context.node_name(attempt.node) for attempt in attempts})),
                 minutes=max(1, int(min(attempt.age for attempt in attempts) // 60)),
                 longest_seconds=views.longest_whole_frame(part),
+                is_progressing=any(attempt.is_progressing for attempt in attempts),
             )
 
 

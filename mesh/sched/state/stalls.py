@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from mesh.model.stalls import StallLimits, late_after, stall_limits
+from mesh.model.stalls import PROGRESS_SECONDS, StallLimits, late_after, stall_limits
 from mesh.sched.state.core import Core
 from mesh.sched.state.job import Job
 from mesh.sched.state.work import Run
@@ -35,6 +35,12 @@ def limits_of(core: Core, job: Job, *, is_audit: bool = False) -> StallLimits:
 def is_late(job: Job, age: float, *, is_overdue: bool) -> bool:
     """With a frame timeout, the user has decided how long a frame may take."""
     return not job.controls.frame_timeout and (is_overdue or age >= late_after(longest_whole_frame(job)))
+
+
+def is_progressing(core: Core, run: Run) -> bool:
+    """It is false for a young run, whose start would count as progress."""
+    is_old = core.now - run.started_at > PROGRESS_SECONDS
+    return is_old and run.fraction > 0 and not run.clock.has_not_progressed_for(PROGRESS_SECONDS, core.now)
 
 
 def stalled_for(core: Core, job: Job, run: Run) -> float:

@@ -16,7 +16,7 @@ from mesh.sched.state.estimates import spare_positions, speed_of
 from mesh.sched.state.job import Job
 from mesh.sched.state.pace import own_pace
 from mesh.sched.state.replica import WorkClaim
-from mesh.sched.state.stalls import stalled_for
+from mesh.sched.state.stalls import is_progressing, stalled_for
 from mesh.sched.state.timer import SchedTimer
 from mesh.wire.fields import MAX_SECONDS, MAX_SPAN_NUMBERS
 from mesh.wire.ledger import MAX_UPLOADS, Activity, ClaimSet
@@ -109,6 +109,7 @@ class Claims:
                 run.is_overdue,
                 stalled_for(core, job, run),
                 run.queued,
+                is_progressing(core, run),
             )
             for run in job.work.runs.values()
             if run.start < run.stop

@@ -10,6 +10,7 @@ from mesh.cloud import billing
 from mesh.cloud.autoscaler import (
     Autoscaler,
     JobsPassedOver,
+    MachinePresence,
     PoolCommandEnded,
     PoolSurvey,
     StartMachine,
@@ -27,6 +28,7 @@ from mesh.services.cloud.providers import Provider, ScriptProvider
 from mesh.services.cloud.runs import RunLog
 from mesh.services.cloud.slurm import SlurmProvider
 from mesh.services.cloud.survey import is_leader, survey
+from mesh.services.cloud.troubles import PoolStep, PoolTroubles
 from mesh.services.pools import Pools
 from mesh.wire.roster import MAX_STATEMENTS
 
@@ -46,9 +48,12 @@ class CloudPool:
         self._limiter = trio.CapacityLimiter(COMMANDS_AT_ONCE)
         self._nursery: trio.Nursery
         self._started: set[str] = set()
+        self._awaited: set[str] = set()
+        """Those of them that have not joined yet."""
         self._listing = trio.Lock()
         """Keeps a list of allocations from reaching the autoscaler after a start that it does not include."""
         self._listing_error = ""
+        self.troubles = PoolTroubles(node)
         self._provider: Provider = ScriptProvider(self._config, self._runs)
         if self._config.provider == SLURM:
             self._provider = SlurmProvider(
@@ -63,8 +68,9 @@ class CloudPool:
     async def run(self) -> None:
         """Serve until cancelled."""
         if not self._config.pool:
-            self._warn(
-                '[site.cloud] needs both `start` and `stop`, or `provider = "slurm"`, so no machines are started'
+            self._fail(
+                PoolStep.CONFIGURE,
+                '[site.cloud] needs both `start` and `stop`, or `provider = "slurm"`, so no machines are started',
             )
             return
         if self._config.provider == SLURM and (self._config.start or self._config.stop):
@@ -91,11 +97,20 @@ class CloudPool:
                 allocations = {} if is_empty else await self._provider.allocations()
             except ProviderFailed as error:
                 if str(error) != self._listing_error:
-                    self._warn(f"no machines start or stop until the queue can be read: {error}")
+                    self._fail(
+                        PoolStep.LIST, f"no machines start or stop until the queue can be read: {error}"
+                    )
                 self._listing_error = str(error)
                 return
             self._listing_error = ""
-            self._feed(replace(survey(self._node, self._runs.running()), allocations=allocations))
+            self.troubles.worked(PoolStep.LIST)
+            found = survey(self._node, self._runs.running())
+            if joined := {
+                name for name in self._awaited if found.seen.get(name) not in (None, MachinePresence.LEFT)
+            }:
+                self._awaited -= joined
+                self.troubles.worked(PoolStep.JOIN)
+            self._feed(replace(found, allocations=allocations))
 
     def _feed(self, event: PoolSurvey | PoolCommandEnded) -> None:
         for effect in self._scaler.handle(event, trio.current_time()):
@@ -105,6 +120,7 @@ class CloudPool:
                 case StopMachine(name=name, problem=problem):
                     self._nursery.start_soon(self._stop, name, problem)
                 case JobsPassedOver(name=name, jobs=jobs):
+                    self.troubles.passed_over(jobs)
                     names = listed(map(self._node.directory.job_name, jobs))
                     self._warn(
                         f"{name} rendered nothing of {names}, so no more machines are started for that. "
@@ -119,9 +135,11 @@ class CloudPool:
                 self._say("cloud-started", f"starting the cloud machine {name}")
                 await self._provider.start(name, code)
             self._started.add(name)
+            self._awaited.add(name)
+            self.troubles.worked(PoolStep.START)
             succeeded = True
         except MeshError as error:
-            self._warn(f"{name} could not be started: {error}")
+            self._fail(PoolStep.START, f"{name} could not be started: {error}")
         async with self._listing:
             self._feed(PoolCommandEnded(name, succeeded))
 
@@ -139,14 +157,19 @@ class CloudPool:
     async def _stop(self, name: str, problem: str) -> None:
         if problem:
             details = await self._provider.details(name)
-            self._warn(f"stopping {name}, because {problem}. {details}".removesuffix(". "))
+            text = f"stopping {name}, because {problem}. {details}".removesuffix(". ")
+            if name in self._awaited:
+                self.troubles.failed(PoolStep.JOIN, text)
+            self._warn(text)
+        self._awaited.discard(name)
         try:
             async with self._limiter:
                 await self._provider.stop(name)
         except ProviderFailed as error:
-            self._warn(f"{name} could not be stopped, and may still be billed: {error}")
+            self._fail(PoolStep.STOP, f"{name} could not be stopped, and may still be billed: {error}", name)
             self._feed(PoolCommandEnded(name, succeeded=False))
             return
+        self.troubles.worked(PoolStep.STOP, name)
         if self._runs.stopped(name) or name in self._started:
             self._say("cloud-stopped", f"stopped the cloud machine {name}")
         self._started.discard(name)
@@ -155,6 +178,10 @@ class CloudPool:
     def _say(self, kind: str, text: str) -> None:
         self._node.event_log.say(kind, text)
         self._node.revision.bump()
+
+    def _fail(self, step: PoolStep, text: str, machine: str = "") -> None:
+        self.troubles.failed(step, text, machine)
+        self._warn(text)
 
     def _warn(self, text: str) -> None:
         self._node.event_log.warn("cloud-problem", text)

@@ -48,6 +48,7 @@ class Dispatcher:
         describe: Callable[[JobStatus], JobStatus],
         *,
         lost: LostDestinations,
+        on_command_failure: Callable[[JobId, str], None],
         on_problem: Callable[[JobId], None],
     ) -> None:
         self._host = context.host
@@ -59,6 +60,7 @@ class Dispatcher:
         self._describe = describe
         self._lost = lost
         self._on_problem = on_problem
+        self._on_command_failure = on_command_failure
         self._unsettled: dict[JobId, Deliverer] = {}
         """The deliverers that are at work, or whose last turn has ended with a problem."""
         self._silent: set[JobId] = set()
@@ -202,6 +204,7 @@ class Dispatcher:
                 self._host.warn(
                     "delivery-hook", f"the [delivery] command failed for {manifest.name}: {error}"
                 )
+                self._on_command_failure(record.job, error)
         finally:
             self._hooks.discard(record.job)
         if deliverer.turns_written == written:

@@ -1,8 +1,11 @@
-"""What the delivery of an update does with the files of earlier versions. Every function blocks."""
+"""What a delivery does with files that earlier versions or a killed command have left. Every function blocks."""
 
 from __future__ import annotations
 
+from pathlib import Path
+
 from mesh.jobs.results.freshness import is_of_neighbour, orphaned_files
+from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import Records
 from mesh.services.delivery.record import DeliveryRecord
 
@@ -11,6 +14,18 @@ def may_replace(records: Records, record: DeliveryRecord, path: str) -> bool:
     records.receipts.refresh()
     job = record.job.hex()
     return records.may_replace(path, job) and not is_of_neighbour(records, path, job, record.place.pattern)
+
+
+def unreported_frames(records: Records, record: DeliveryRecord, due: frozenset[int]) -> list[int]:
+    """Return the frames whose files a command has written for this job, and was killed before it told the node."""
+    records.receipts.refresh()
+
+    def is_own(file: Path) -> bool:
+        receipt = records.holder(real_file(file))
+        return receipt is not None and receipt.job == record.job.hex()
+
+    existing = {frame: list(filter(Path.exists, record.place.pattern.files(frame))) for frame in due}
+    return [frame for frame, files in existing.items() if files and all(map(is_own, files))]
 
 
 def orphans_warning(records: Records, record: DeliveryRecord, due: frozenset[int]) -> str:

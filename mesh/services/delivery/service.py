@@ -41,6 +41,7 @@ from mesh.packages.errors import BadPackageRequest
 from mesh.services.delivery.baselines import Baselines
 from mesh.services.delivery.deliverer import Deliverer, DeliveryContext
 from mesh.services.delivery.dispatcher import Dispatcher
+from mesh.services.delivery.earlier_files import unreported_frames
 from mesh.services.delivery.former_packages import former_packages
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.lost_destinations import LostDestinations
@@ -83,6 +84,8 @@ class Deliveries:
         """When the user made the stored request that is submitting this shot's movie or package right now, or else 0."""
         self.on_problem: Callable[[JobId], None] = lambda _job: None
         """Called when a delivery has a problem. Its job may have ended long ago."""
+        self.on_command_failure: Callable[[JobId, str], None] = lambda _job, _reason: None
+        """Called each time that the `[delivery]` command has failed."""
         uptime = Uptime(paths)
         self._context = DeliveryContext(
             host,
@@ -119,6 +122,7 @@ class Deliveries:
             self.describe,
             lost=self._lost,
             on_problem=self._announce_problem,
+            on_command_failure=self._announce_command_failure,
         )
         self.problems = self._dispatcher.problems
 
@@ -318,6 +322,13 @@ class Deliveries:
                     missing, lacking = tuple(chosen), set()
                 record = replace(record, place=place).continuing(old.record, old.frames)
                 record = record.with_outdated(missing).with_incomplete(lacking)
+        if destination.deliver and not (
+            destination.overwrite or destination.update or destination.skip_existing
+        ):
+            due = record.due(self._host.view(job).manifest.frames)
+            record = record.with_outdated(
+                await in_own_thread(lambda: unreported_frames(self._context.records(), record, due))
+            )
         return record
 
     def _continued_place(self, new: Place, old: Place) -> Place:
@@ -486,6 +497,9 @@ class Deliveries:
 
     def _announce_problem(self, job: JobId) -> None:
         self.on_problem(job)
+
+    def _announce_command_failure(self, job: JobId, reason: str) -> None:
+        self.on_command_failure(job, reason)
 
     def _arrived(self, job: JobId, written: FrameWritten) -> None:
         files = tuple(file for file, _ in written.files)

@@ -101,6 +101,16 @@ class MachineService:
             draft = self._draft(kind, target, machines, now=request.now, named=chosen[target.node])
             if isinstance(draft, OrderResult):
                 results[target.node] = draft
+            elif (
+                kind is OrderKind.RESTART
+                and target.node == node.me
+                and (why := await node.orders.restart_obstacle())
+            ):
+                results[target.node] = _answer(
+                    target,
+                    OrderOutcome.REFUSED,
+                    f"keeps running, because it would not start again. {why.rstrip('.')}",
+                )
             else:
                 drafts += [replace(draft, setting=name, value=value) for name, value in changes.items()]
         signed: dict[NodeId, list[MachineOrder]] = {}
@@ -222,7 +232,9 @@ class MachineService:
             if order.kind is OrderKind.RESTART:
                 text += f". If a mistake in its settings would keep it from starting, `mesh doctor {word}` finds that"
             return _answer(target, OrderOutcome.REFUSED, text)
-        if Receipt.PENDING in receipts:
+        # This node has checked its own restart before signing, because it cannot answer once it has confirmed that.
+        is_own_restart = order.kind is OrderKind.RESTART and target.node == self._node.me
+        if Receipt.PENDING in receipts and not is_own_restart:
             return _answer(target, OrderOutcome.PENDING, _pending_text(target, order, word))
         return _answer(target, OrderOutcome.ACCEPTED, self._accepted_text(target, orders, word))
 

@@ -8,14 +8,17 @@ from contextlib import ExitStack
 
 import trio
 
+from mesh.config.values import write_endpoint
 from mesh.journal import alerts
 from mesh.model.alerts import AlertStatus, NotifyStatus, SendResult
 from mesh.model.doctor import DoctorReport
 from mesh.model.history import FarmHistory, HistoryFilter
 from mesh.model.ids import NodeId
+from mesh.model.problems.kinds.machines import machine_subject
+from mesh.model.problems.kinds.services import metrics_not_served
 from mesh.model.problems.problem import Problem
 from mesh.model.status import MeshStatus
-from mesh.node.doctor.offline import cannot_listen, open_listeners
+from mesh.node.doctor.offline import open_listeners
 from mesh.node.doctor.service import Doctor
 from mesh.node.journal.history import farm_history
 from mesh.node.journal.sending import send_to_all, trial_notification
@@ -38,10 +41,11 @@ class NodeMonitoring:
         self._node, self._find_node, self._status = node, find_node, status
         self.journal = JournalService(node)
         self.checkups = Doctor(node, self.journal)
+        self._port_problems: tuple[Problem, ...] = ()
         self._scraping = trio.Lock()
 
     def problems(self) -> list[Problem]:
-        return [*self.checkups.problems(), *self.journal.problems()]
+        return [*self.checkups.problems(), *self.journal.problems(), *self._port_problems]
 
     async def serve_metrics(self) -> None:
         """A port that is in use does not keep the node from rendering."""
@@ -52,9 +56,12 @@ class NodeMonitoring:
         try:
             listeners = await open_listeners(address)
         except OSError as error:
-            problem = cannot_listen(node.paths, "`address` under [metrics]", address, error)
-            self.checkups.port_problems.append(problem)
-            node.event_log.warn("metrics-port", f"{problem.message} {problem.fix}")
+            machine = machine_subject(node.me, node.config.name)
+            problem = metrics_not_served(
+                machine, address=write_endpoint(address), reason=error.strerror or str(error)
+            )
+            self._port_problems = (problem,)
+            node.event_log.warn("metrics-port", f"{machine.name}: {problem.message}")
             return
         with ExitStack() as opened:  # the next run needs the port
             for listener in listeners:

@@ -18,9 +18,13 @@ class ProblemCollector:
     def __init__(
         self, sources: Sequence[Source], jobs: UnsettledJobs, requests: Callable[[], Iterable[JobStatus]]
     ) -> None:
-        self._sources = sources
+        self._sources = list(sources)
         self._jobs = jobs
         self._requests = requests
+
+    def add_source(self, source: Source) -> None:
+        """For a service that is created after the collector."""
+        self._sources.append(source)
 
     def collect(self) -> tuple[Problem, ...]:
         """Return the same as `MeshStatus.all_problems`."""

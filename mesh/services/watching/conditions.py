@@ -22,13 +22,17 @@ class WatcherState(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class FolderCondition:
-    """The result of a scan. It has no paths, because viewers of the web page get the problems too."""
+    """The result of a scan. It leaves out the folder's path, because viewers of the web page get the problems too."""
 
     error: str = ""
     """Why the folder cannot be listed."""
     refused: tuple[str, ...] = ()
     """The names of the job files that have errors."""
     watcher: WatcherState = WatcherState.RUNNING
+    first_error: str = ""
+    """Why the first of them was refused."""
+    inaccessible: tuple[str, str] | None = None
+    """The name of a job file or a subfolder that cannot be read, or beside which nothing can be written, and the reason."""
 
 
 class WatchedFolders:
@@ -58,6 +62,10 @@ def _problem(folder: ProblemSubject, condition: FolderCondition) -> Problem | No
         return kinds.folder_restarting(folder)
     if condition.error:
         return kinds.folder_unreadable(folder, reason=condition.error)
+    if condition.inaccessible:
+        name, reason = condition.inaccessible
+        return kinds.file_inaccessible(folder, name=harmless(name), reason=reason)
     if condition.refused:
-        return kinds.files_refused(folder, files=tuple(map(harmless, condition.refused)))
+        files = tuple(map(harmless, condition.refused))
+        return kinds.files_refused(folder, files=files, error=harmless(condition.first_error))
     return None

@@ -33,6 +33,7 @@ from mesh.services.watching.status import (
 
 _OTHER_TOML = ("mesh.toml", "pyproject.toml", "blender_manifest.toml")
 _MAX_RETRY_SECONDS = 300.0
+_MAX_ERROR = 400
 _MAX_REFUSED = 100
 
 
@@ -54,18 +55,32 @@ class FolderScanner:
         """What each unsubmitted file looked like, and since when."""
         self._warnings: dict[Path, str] = {}
         self._root_error = ""
-        self._refused: set[Path] = set()
+        self._refused: dict[Path, str] = {}
+        """The first error of each file that was refused."""
+        self._inaccessible: dict[Path, str] = {}
+        """The system's error for each job file or subfolder whose last access has failed."""
 
     @property
     def condition(self) -> FolderCondition:
         """As of the last scan."""
-        names = sorted(file.name for file in self._refused)
-        return FolderCondition(self._root_error, tuple(names[:_MAX_REFUSED]))
+        refused = sorted((file.name, reason) for file, reason in self._refused.items())[:_MAX_REFUSED]
+        reason = refused[0][1].replace(f"{self._root}{os.sep}", "") if refused else ""
+        return FolderCondition(
+            self._root_error,
+            tuple(name for name, _ in refused),
+            first_error=" ".join(reason.split())[:_MAX_ERROR].rstrip("."),
+            inaccessible=min(
+                ((path.name, cause) for path, cause in self._inaccessible.items()), default=None
+            ),
+        )
 
     def scan(self, now: float) -> None:
         """`now` is in seconds on a clock that only runs forward."""
-        self._root_error, self._refused = "", set()
+        self._root_error, self._refused = "", {}
+        before, self._inaccessible = self._inaccessible, {}
         found = set(self._job_files(self._root, self._config.depth))
+        # A file is not tried at every scan, so its error lasts until an attempt has worked.
+        self._inaccessible |= {file: cause for file, cause in before.items() if file in found}
         self._seen = {file: seen for file, seen in self._seen.items() if file in found}
         self._check_listed_shots()
         if not found and not self._attempts:
@@ -79,6 +94,7 @@ class FolderScanner:
                     self._check(file, mesh, now)
             except OSError as error:
                 self._warn(file, f"{file} cannot be handled: {error.strerror} ({error.filename})")
+                self._inaccessible[file] = error.strerror or type(error).__name__
             self._report("", False)
 
     def _check_listed_shots(self) -> None:
@@ -110,6 +126,8 @@ class FolderScanner:
             self._warn(folder, f"{folder} cannot be scanned for job files: {error.strerror}")
             if folder == self._root:
                 self._root_error = error.strerror or type(error).__name__
+            else:
+                self._inaccessible[folder] = error.strerror or type(error).__name__
             return
         self._warnings.pop(folder, None)
         names = (entry.name for entry in entries)
@@ -130,8 +148,9 @@ class FolderScanner:
         is_unsaved = current is not None and current.modified == modified
         if current is not None and is_unsaved and current.state is not WatchState.SUBMITTING:
             stored = self._follow(file, current, mesh)
+            self._inaccessible.pop(file, None)
             if current.state is WatchState.REFUSED:
-                self._refused.add(file)
+                self._refused[file] = "".join(current.errors[:1])
             if current.state is not WatchState.WAITING:
                 return
         claim = current_claim(file)
@@ -170,6 +189,7 @@ class FolderScanner:
         if not self._attempts[file].done() or (status := self._attempts.pop(file).result()) is None:
             return
         self._warnings.pop(file, None)
+        self._inaccessible.pop(file, None)
         if status.state is WatchState.REFUSED:
             self._report(f"{file} was refused. The reasons are in {status_file(file).name}", True)
         elif status.state.is_submitted:

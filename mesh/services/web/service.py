@@ -21,6 +21,9 @@ from mesh.api.bodies.web import (
 )
 from mesh.api.errors import BadRequest
 from mesh.errors import MeshError
+from mesh.model.problems.kinds.machines import machine_subject
+from mesh.model.problems.kinds.services import web_page_not_served
+from mesh.model.problems.problem import Problem
 from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.services.web.errors import (
     CannotServeWeb,
@@ -59,6 +62,7 @@ class WebService:
         """For each open port, the scope that closes it and the event that follows."""
         self._sites: dict[bool, WebSite] = {}
         """The open ports, by whether they are shared."""
+        self._start_errors: dict[bool, str] = {}
         self._tasks = ServiceTasks("the web page")
         self._changing = trio.Lock()
         self._opening = trio.Lock()
@@ -68,17 +72,26 @@ class WebService:
         """Serve until cancelled. A port that cannot be opened does not keep the node from rendering."""
         self._sites.clear()
         async with self._tasks.running():
-            in_use = {
-                True: self.sharing().enabled,
-                False: any(not link.shared for link in self.logins.links()),
-            }
-            for shared in filter(in_use.get, in_use):
+            for shared in filter(self._is_wanted, (True, False)):
                 try:
                     await self._site(shared)
                 except MeshError as error:
                     self.host.warn(str(error))
+                    self._start_errors[shared] = str(error.details.get("reason", error)).rstrip(".")
             task_status.started()
             await trio.sleep_forever()
+
+    def problems(self) -> list[Problem]:
+        """A port that could not be opened is missed until it is opened after all, or is no longer wanted."""
+        machine = machine_subject(self.host.node, self.host.name)
+        return [
+            web_page_not_served(machine, reason=reason)
+            for shared, reason in self._start_errors.items()
+            if self._is_wanted(shared)
+        ][:1]
+
+    def _is_wanted(self, shared: bool) -> bool:
+        return self.sharing().enabled if shared else any(not link.shared for link in self.logins.links())
 
     async def _site(self, shared: bool, *, turn_on: bool = False) -> WebSite:
         """Open the port if it is not open yet. Raises NotShared, CannotServeWeb, ServiceDown."""
@@ -92,6 +105,7 @@ class WebService:
                     self._sites[shared] = await self._tasks.start(self._serve, shared)
                 except (OSError, ValueError) as error:
                     raise CannotServeWeb(reason=error, file=file) from error
+                self._start_errors.pop(shared, None)
             return self._sites[shared]
 
     async def _serve(self, shared: bool, task_status: trio.TaskStatus[WebSite]) -> None:

@@ -63,7 +63,11 @@ def the_delivery_command_fails(lab: Lab) -> Situation:
     restart_with(lab, DESK, '[delivery]\ncommand = "publish"')
     job = lab.submit()
     wait_for_problem(lab, job, kinds.command_failed.name)
-    lab.mesh("collect", job, "--deliver")  # it fails again
+    until(
+        lambda: "delivery-command-failed" in str(lab.client(RACK).notifications()),
+        lab.client(RACK).notifications,
+    )
+    assert "runs the [delivery] command" in lab.mesh("collect", job, "--deliver")  # it fails again
     wait_for_problem(lab, job, kinds.command_failed.name)
     restart(lab, DESK)
     return Situation(job, prepare=lambda: server_is_up.append(True))

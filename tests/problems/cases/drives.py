@@ -2,11 +2,17 @@
 
 from __future__ import annotations
 
+import errno
+import os
+from unittest.mock import patch
+
 from mesh.model.problems.kinds import drives as kinds
 from mesh.model.problems.problem import SubjectKind
 from tests.problems.cases.deliveries import render_onto_troubled_drive
 from tests.problems.drives import begin, new_drive
+from tests.problems.job_steps import wait_for_problem
 from tests.problems.lab import Lab, until
+from tests.problems.machine_steps import during
 from tests.problems.registry import Situation, case
 from tests.problems.watcher import JOB_FILE, watch
 
@@ -69,4 +75,16 @@ def a_watched_job_file_has_a_typing_error(lab: Lab) -> Situation:
     file.write_text(JOB_FILE.replace("frames", "frmaes"))
     (lab.folder / "scene.txt").write_text("1")
     watch(lab, lab.folder)
-    return Situation(_troubled_folder(lab), otherwise=lambda: file.write_text(JOB_FILE))
+    folder = _troubled_folder(lab)
+    assert "frmaes" in wait_for_problem(lab, folder, kinds.files_refused.name).sentence
+    return Situation(folder, otherwise=lambda: file.write_text(JOB_FILE))
+
+
+@case(kinds.file_inaccessible)
+def a_watched_folder_is_read_only(lab: Lab) -> Situation:
+    (lab.folder / "shot.toml").write_text(JOB_FILE)
+    (lab.folder / "scene.txt").write_text("1")
+    read_only = OSError(errno.EROFS, os.strerror(errno.EROFS))
+    allow = during(lab, patch("mesh.services.watching.attempt.take_claim", side_effect=read_only))
+    watch(lab, lab.folder)
+    return Situation(_troubled_folder(lab), otherwise=allow)

@@ -113,6 +113,22 @@ def the_settings_file_of_its_only_machine_limits_the_memory(lab: Lab) -> Situati
     return Situation(job)
 
 
+@case(kinds.memory_limited)
+def its_only_machine_is_off_and_has_a_memory_limit(lab: Lab) -> Situation:
+    lab.mesh("machine", "set", RACK, "--memory", "300MB", on=RACK)
+    time.sleep(SETTLE_SECONDS)
+    lab.is_spent = True
+    lab.stop(RACK)
+    time.sleep(5)
+    job = lab.submit("--memory", "400 MB")
+    lift, start = wait_for_problem(lab, job, kinds.memory_limited.name).fixes
+    assert (lift.text, start.text) == (
+        f"Lift the limit on {RACK} (ask the admin of {RACK})",
+        f"Then start {RACK}",
+    )
+    return Situation(job, prepare=lambda: lab.start(RACK))
+
+
 @case(kinds.no_machine)
 def its_only_machine_is_reserved(lab: Lab) -> Situation:
     edit_settings(lab, RACK, first="exclusive = true")

@@ -2,11 +2,16 @@
 
 from mesh.model.doctor import Severity
 from mesh.model.ids import short
-from mesh.model.problems.kinds import machines, templates
+from mesh.model.problems.kinds import machines, services, templates
 from mesh.model.problems.problem import SubjectKind
 from tests.problems.matching import without_amounts
 
-_WITH_DETAILS = (machines.disk_low.name, machines.engine_unusable.name, templates.refused.name)
+_WITH_DETAILS = (
+    machines.disk_low.name,
+    machines.engine_unusable.name,
+    templates.refused.name,
+    services.notifications_failing.name,
+)
 """The doctor's own probe reports these, with paths that other views may not show."""
 
 

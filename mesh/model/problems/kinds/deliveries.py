@@ -137,7 +137,8 @@ def command_failed(job: JobRef, *, reason: str) -> Words:
     again = job.for_anyone().command("collect", "--deliver")
     fixes = (
         advice(
-            "Repair what the `command` under [delivery] in mesh.toml runs. If you change that file, restart the node"
+            "Repair what the `command` under [delivery] in mesh.toml runs. Its last output is in logs/node.log in the "
+            "data folder. If you change mesh.toml, restart the node"
         ),
         again.offer("Then run it again"),
     )

@@ -63,11 +63,23 @@ def folder_restarting(folder: ProblemSubject) -> Words:
     return Words(f"Not watching {folder.name} for now", "its watcher has exited, and is started again")
 
 
+@kind("watched-file-inaccessible", Outlook.NEEDS_PERSON)
+def file_inaccessible(folder: ProblemSubject, *, name: str, reason: str) -> Words:
+    """The node cannot read a job file or a subfolder of a watched folder, or cannot write the status beside a job file."""
+    sentence = f"{name} in this watched folder cannot be read, or nothing can be written beside it: {reason}"
+    fix = advice(
+        "Let the node's user read it and write to its folder, and check that the disk has space. Watching resumes by itself"
+    )
+    return Words(f"Cannot access {folder.name}/{name}", sentence, (fix,))
+
+
 @kind("watched-files-refused", Outlook.NEEDS_PERSON)
-def files_refused(folder: ProblemSubject, *, files: tuple[str, ...]) -> Words:
-    """Job files in a watched folder have errors."""
+def files_refused(folder: ProblemSubject, *, files: tuple[str, ...], error: str = "") -> Words:
+    """Job files in a watched folder have errors. `error` is the first one of the first file."""
     count = len(files)
     names = listed(files) if count <= 3 else f"{', '.join(files[:3])} and others"
     sentence = f"{plural(count, 'job file')} in this watched folder cannot be submitted: {names}"
+    if error:
+        sentence = f'{sentence}; {"the error" if count == 1 else f"the error of {files[0]}"} is "{error}"'
     fix = advice("Fix the errors that the .status.json beside each file lists, and save the file again")
     return Words(f"{plural(count, 'job file')} refused in {folder.name}", sentence, (fix,))

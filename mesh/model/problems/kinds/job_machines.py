@@ -11,7 +11,7 @@ from mesh.model.problems.fix import Action, Fix, advice
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.kinds.certificates import rejoin
 from mesh.model.problems.kinds.machines import make_writable
-from mesh.model.problems.kinds.network import site_checks
+from mesh.model.problems.kinds.network import firewall_advice, site_checks
 from mesh.model.problems.problem import Outlook, ProblemSubject, Topic
 from mesh.model.words import listed
 
@@ -43,23 +43,41 @@ def too_large(job: JobRef, *, reasons: str, memory_bytes: int, is_measured: bool
 
 
 @kind("job-memory-limited", Outlook.NEEDS_PERSON, Topic.WAITING)
-def memory_limited(job: JobRef, lift: Fix, *, machines: str, gigabytes: str) -> Words:
+def memory_limited(
+    job: JobRef, lift: Fix, *, machines: str, gigabytes: str, is_offline: bool = False
+) -> Words:
     """Some machines have the memory that the job needs, but their `memory` setting does not let renderers use it."""
     sentence = (
         f"it needs {gigabytes} GB of memory, and a setting limits renderers to less than that on {machines}"
     )
-    return Words("A memory limit is too low for it", sentence, (lift,))
+    start = (advice(f"Then start {machines}"),) if is_offline else ()
+    return Words("A memory limit is too low for it", sentence, (lift, *start))
 
 
 @kind("job-machines-off", Outlook.NEEDS_PERSON, Topic.WAITING)
 def machines_off(
-    job: JobRef, remedies: tuple[Fix, ...], *, reasons: str, machines: str, full: str = ""
+    job: JobRef,
+    remedies: tuple[Fix, ...],
+    *,
+    reasons: str,
+    machines: str,
+    full: str = "",
+    is_lost: bool = False,
 ) -> Words:
-    """Only machines that are off can render the job. `full` names those whose disks were full when they were last seen."""
+    """Only offline machines can render the job. `full` names those whose disks were full when they were last seen. With
+    `is_lost`, they were not stopped in order, and nothing shows yet whether they are off."""
     sentence = f"{_none_online(reasons)}; it continues when {machines} is back"
     if full:
         sentence = f"{sentence}; {full} had no disk space when last seen"
         start = advice(f"Free some space on {full}, and start {machines}")
+    elif is_lost:
+        start = advice(
+            marked(
+                "Check {machines}, which stopped answering. If it is off or frozen, restart it and run `mesh join` there. "
+                "Otherwise check its network and its firewall",
+                machines=machines,
+            )
+        )
     else:
         start = advice(
             marked("Start {machines}. If it is on already, run `mesh join` there", machines=machines)
@@ -141,13 +159,15 @@ def build_gone(job: JobRef, *, build: str, machines: str) -> Words:
 
 
 @kind("job-template-missing", Outlook.NEEDS_PERSON, Topic.WAITING)
-def template_missing(job: JobRef, *, template: str, machines: str) -> Words:
-    """No online machine offers the job's command template. The job continues when one does."""
+def template_missing(job: JobRef, *, template: str, machines: str, version: str = "") -> Words:
+    """No online machine offers the job's command template, or its `version` of it. The job continues when one does."""
+    wanted = f"version {version} of the" if version else "the"
+    table = f"[engines.command.{template}] in mesh.toml"
     fixes = (
-        advice(f"Add the template on {machines}, and restart the node there"),
+        advice(f"Add {wanted} template as {table} on {machines}, and restart the node there"),
         look_at("doctor").offer("If it is in mesh.toml already, see why it is not offered"),
     )
-    sentence = f"no online machine offers the command template {template}"
+    sentence = f"no online machine offers {wanted} command template {template}"
     return Words(f"No machine offers {template}", sentence, fixes)
 
 
@@ -224,7 +244,7 @@ def no_connection(job: JobRef, *, machines: str, here: str) -> Words:
     """This machine's connections keep failing to every machine that can render the job."""
     sentence = f"{here} cannot open a connection to {machines}, and no other machine can render it"
     fixes = (
-        advice("Check that their firewalls allow incoming and outgoing TCP connections"),
+        firewall_advice(f"{machines} and {here}"),
         look_at("doctor").offer("Test the ports"),
     )
     return Words(f"Cannot connect to {machines}", sentence, fixes)

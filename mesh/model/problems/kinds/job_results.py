@@ -130,12 +130,15 @@ def frame_late(
     machines: tuple[str, ...],
     minutes: int,
     longest_seconds: float,
+    is_progressing: bool = False,
 ) -> Words:
     """A frame takes far longer than the others, or has long shown no progress. `longest_seconds` is 0 if none is done."""
     part = f"in {rendered.name}, " if rendered.id != job.id else ""
     running = f"{part}frame {frame} has been running on {_few(machines)} for over {plural(minutes, 'minute')}"
     fixes = [rendered.frame_log(frame).offer("See its output")]
-    if longest_seconds:
+    if is_progressing:  # a limit would end a frame that is going to finish
+        sentence = f"{running}, which is far longer than the finished frames, but it is making progress"
+    elif longest_seconds:
         sentence = f"{running}, although no finished frame took over {duration(math.ceil(longest_seconds))}"
         limit = rendered.end_long_frames(math.ceil(late_after(longest_seconds) / 60))
         fixes.append(limit.offer("If it hangs, have such frames ended and tried again"))

@@ -29,7 +29,7 @@ def examine(machine: ProblemSubject) -> Action:
     return look_at("doctor", _short_id(machine))
 
 
-def removal(machine: ProblemSubject, *, may_manage: bool) -> Action:
+def removal(machine: ProblemSubject, *, admins: str) -> Action:
     confirm = "The removal is permanent. The machine needs a new invite to return."
     return Action(
         "remove",
@@ -37,9 +37,8 @@ def removal(machine: ProblemSubject, *, may_manage: bool) -> Action:
         ("remove", _short_id(machine)),
         FixRole.ADMIN,
         FixRequest(f"/v1/nodes/{machine.id}/remove", confirm=confirm),
-        where="" if may_manage else "an admin node",
         nodes=(machine.id,),
-    )
+    ).for_admins(admins)
 
 
 def restart_words(name: str) -> str:
@@ -59,21 +58,21 @@ def lost(machine: ProblemSubject, remedy: str, *, finding: str) -> Words:
 
 
 @kind("machine-not-back", Outlook.NEEDS_PERSON)
-def not_back(machine: ProblemSubject, remedy: str, *, finding: str, may_manage: bool) -> Words:
+def not_back(machine: ProblemSubject, remedy: str, *, finding: str, admins: str) -> Words:
     """A member has been offline for long or since a power cut, and was not seen to stop in order."""
-    remove = removal(machine, may_manage=may_manage).offer("If it is gone for good, remove it")
+    remove = removal(machine, admins=admins).offer("If it is gone for good, remove it")
     sentence = _with_finding("it has not come back", finding)
     return Words("Has not come back", sentence, (advice(remedy or _SWITCH_ON), remove))
 
 
 @kind("machine-reinstalled", Outlook.NEVER)
-def reinstalled(machine: ProblemSubject, *, successor: ProblemSubject, may_manage: bool) -> Words:
+def reinstalled(machine: ProblemSubject, *, successor: ProblemSubject, admins: str) -> Words:
     """A member is offline, and a machine of the same name has joined since. The old identity stays a member until it is removed."""
     sentence = (
         f"it was probably reinstalled: {_short_id(machine)} is offline, and has not been seen since "
         f"{_short_id(successor)} joined with the same name"
     )
-    remove = removal(machine, may_manage=may_manage).offer("Remove the old entry")
+    remove = removal(machine, admins=admins).offer("Remove the old entry")
     return Words("Old entry of a reinstalled machine", sentence, (remove,))
 
 

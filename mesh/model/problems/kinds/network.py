@@ -52,12 +52,19 @@ def blocked(machine: ProblemSubject, remedy: str, *, finding: str) -> Words:
     return Words("Running, but cannot be reached", f"it cannot be reached. {finding}", (advice(remedy),))
 
 
+def firewall_advice(machines: str) -> Fix:
+    return advice(
+        f"Check that the firewalls of {machines} allow incoming TCP and UDP on the node's port, and outgoing "
+        "connections with their replies"
+    )
+
+
 @kind("network-no-connection", Outlook.NEEDS_PERSON)
 def no_connection(machine: ProblemSubject, *, here: str) -> Words:
     """A machine answers gossip, but this machine's connections to it have been failing for at least 20 seconds."""
     sentence = f"it is running, but {here} cannot open a connection to it"
     fixes = (
-        advice(f"Check that the firewalls of {machine.name} and {here} allow TCP on the node's port"),
+        firewall_advice(f"{machine.name} and {here}"),
         examine(machine).offer("Find the cause"),
     )
     return Words("Running, but connections fail", sentence, fixes)
