@@ -139,6 +139,11 @@ WEEKS = {
         collect_by_script(job=0)
         submit(frames=(1,), existing="overwrite", edited=True)
         submit_comp(job=1, waits_for_files=True)""",
+    "comp_without_a_recorded_spec_reads_a_plate_that_is_coming": """
+        submit(frames=(1,), paused=True)
+        submit_comp(job=0, waits_for_files=True)
+        resume(job=0)
+        submit(frames=(1,), existing="overwrite", edited=True, paused=True)""",
     "trial_frame": "try_one_frame()",
     "request_for_the_folder_that_a_job_has_left": """
         submit(frames=(1,))
