@@ -23,6 +23,7 @@ JOB = {
         (KITCHEN, KITCHEN._replace(scene="Night"), {}, "kitchen"),
         (None, GARDEN, {}, "kitchen"),
         (GARDEN, GARDEN, {}, "kitchen"),
+        (KITCHEN, GARDEN, {"destination": "/p/out/####{_L.png,_R.png}"}, "kitchen"),
         (KITCHEN, KITCHEN, {}, ""),
         (KITCHEN, KITCHEN._replace(name="renamed"), {}, ""),
         (None, KITCHEN, {"name": "kitchen-Scene"}, ""),

@@ -25,9 +25,11 @@ from mesh.jobs.results.outputs import (
     Format,
     OutputDiskFull,
     OutputExists,
+    OutputPattern,
     UnwritableFolder,
     frames_to_write,
     parse_output,
+    without_endings,
     work_folder,
 )
 from mesh.jobs.results.polling import Poller
@@ -474,3 +476,11 @@ def test_a_new_output_folder_can_be_checked_while_another_planner_removes_it(tmp
     with work_folder(pattern) as work:
         assert work.is_dir()
     assert not pattern.folder.exists()
+
+
+@pytest.mark.parametrize(
+    "endings", [(".png",), (".exr", ".png"), ("_L.png", "_R.png"), (".jp2", ".passes.exr")]
+)
+def test_a_destination_without_its_endings_is_the_same_for_all_formats_and_views(endings):
+    pattern = OutputPattern(Path("film.v2"), "shot.####", endings)
+    assert without_endings(str(pattern)) == str(Path("film.v2", "shot.####"))

@@ -7,6 +7,7 @@ The farm knows only the names of jobs, so the add-on records which scenes it has
 import hashlib
 import json
 import os
+import re
 from collections.abc import Callable, Iterable
 from contextlib import suppress
 from typing import NamedTuple
@@ -15,6 +16,8 @@ from .frames import share_frames
 from .words import UNDER_WAY
 
 _MAX_WRITERS = 20
+_ENDINGS = re.compile(r"\.?\{[^{}/\\]*\}$|\.\w+$")
+"""Such as `.png`, or `{_L.png,_R.png}` for a stereo scene."""
 
 
 class Writer(NamedTuple):
@@ -66,7 +69,7 @@ class Output:
         return ""
 
     def _is_at(self, destination: str) -> bool:
-        return _key(self.path) in (_key(destination), _key(os.path.splitext(destination)[0]))
+        return _key(self.path) in (_key(destination), _key(_ENDINGS.sub("", destination)))
 
     def _writers(self) -> list[Writer]:
         """Newest first."""

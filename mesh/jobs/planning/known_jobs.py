@@ -17,7 +17,7 @@ from mesh.api.client import ApiClient
 from mesh.errors import MeshError
 from mesh.jobs.planning.shot_locks import POLL_SECONDS
 from mesh.jobs.results.drives import is_on_drive
-from mesh.jobs.results.outputs import OutputPattern, name_key, parse_output
+from mesh.jobs.results.outputs import OutputPattern, name_key, parse_output, without_endings
 from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.versions import shot_key
 from mesh.jobs.shots.facts import frames_in
@@ -120,7 +120,7 @@ def _real_key(destination: str) -> str:
 
 def _sequence(real: str) -> str:
     """Leaves out version folders, and the file extension, which a request does not know while it waits for its scene."""
-    return os.path.splitext(shot_key(real))[0]
+    return without_endings(shot_key(real))
 
 
 def _pattern_of(request: JobStatus) -> str:

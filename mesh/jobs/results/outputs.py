@@ -184,6 +184,11 @@ class OutputPattern:
         return f"{self.folder / self.stem}{dot}{{{','.join(ending[len(dot) :] for ending in endings)}}}"
 
 
+def without_endings(pattern: str) -> str:
+    """Remove the endings from the text of an `OutputPattern`, such as `.png`, `.{exr,png}` or `{_L.png,_R.png}`."""
+    return re.sub(r"\.?\{[^{}/\\]*\}$|\.\w*[A-Za-z]\w*$", "", pattern)
+
+
 @lru_cache(maxsize=256)
 def _names(stem: str, endings: tuple[str, ...]) -> re.Pattern[str]:
     numbered = r"(-?\d+)".join(map(re.escape, re.split("#+", composed(stem))))

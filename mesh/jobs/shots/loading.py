@@ -15,7 +15,7 @@ from pathlib import Path
 
 from mesh.config.paths import Paths
 from mesh.jobs.results.claims import ClaimRecord, NameClaim, local_record
-from mesh.jobs.results.outputs import OutputPattern, file_name, name_key
+from mesh.jobs.results.outputs import OutputPattern, file_name, name_key, without_endings
 from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile
 from mesh.jobs.shots.history import ShotHistory, history_of
@@ -24,7 +24,6 @@ from mesh.model.status import JobStatus
 from mesh.model.traits import PASSES_ENDING, ending_of
 
 _USUAL_ENDING = re.compile(r"(_[^./]*)?\.[^./]+")
-_ENDINGS = re.compile(r"\.?\{[^{}]*\}$|\.\w*[A-Za-z]\w*$")
 """What follows the stem in `JobStatus.destination`."""
 _RENDERS = (Kind.RENDER, Kind.STILL)
 _PARTS = (Kind.MOVIE, Kind.PACKAGE)
@@ -267,7 +266,7 @@ def _without_abandoned_passes(files: list[WrittenFile]) -> list[WrittenFile]:
 
 def _split(destination: str) -> tuple[str, str]:
     folder, name = os.path.split(destination)
-    return folder, _ENDINGS.sub("", name)
+    return folder, without_endings(name)
 
 
 def _with_hashes(name: str, frame: int) -> str:
