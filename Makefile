@@ -110,6 +110,8 @@ soak-scenes: $(READY)  ## generated scenes against Blender alone; it resumes: ma
 	$(PYTHON) -m tools.differential run $(SERIES)020-$(SERIES)039 --again --card --only stills
 	$(PYTHON) -m tools.differential batches $(SERIES)000-$(SERIES)099
 	$(PYTHON) -m tools.differential batches $(SERIES)100-$(SERIES)129 --blender newest
+	$(PYTHON) -m tools.differential displays --all --blender 5.0
+	$(PYTHON) -m tools.differential displays --all --blender newest
 	$(PYTHON) -m tools.differential live $(SERIES)000-$(SERIES)099
 	$(PYTHON) -m tools.differential live $(SERIES)100-$(SERIES)119 --blender newest
 	$(PYTHON) -m tools.differential retakes $(SERIES)000-$(SERIES)052

@@ -15,6 +15,12 @@ class FaultCondition(StrEnum):
     """Those that a machine without Linux may have rendered."""
     RESAVED = "resaved"
     """Those that an update has kept for a later save of the scene."""
+    OWN_MOVIE = "own-movie"
+    """No frames, but the scene's own movie."""
+    WIDE_DISPLAY = "wide-display"
+    """No frames, but whatever should have kept their wide gamut or their HDR."""
+    UNTAGGED_DISPLAY = "untagged-display"
+    """No frames, but every movie and package of them, because the files do not state the colours of their display."""
 
 
 @runtime_checkable

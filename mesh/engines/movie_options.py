@@ -69,6 +69,16 @@ class MovieOptions:
     """Which file of each input frame is encoded, such as `*_R.png` for the right eye. The default is its first."""
     subtitles: SubtitleTiming | None = added(None, Feature.SUBTITLES)
 
+    @property
+    def knows_colors(self) -> bool:
+        """Whether the submitter has seen the frames or knew their colour space, and so has reported a reduced gamut."""
+        return bool(
+            self.extension
+            or self.package
+            or self.view.display_space
+            or (self.source and self.source.colorspace)
+        )
+
     def frames_of(self, unit: int) -> range:
         """Return the frames of a segment. Segments are numbered from 1."""
         return range(self.first, self.first + self.count)[(unit - 1) * self.segment : unit * self.segment]

@@ -10,6 +10,8 @@ is encoded in one piece during the join.
     color_spaces      the colour spaces of sources, by their names and tags
     output_spaces     the colour spaces of movies and packages
     hdr_metadata      the mastering display and the light levels
+    video_tags        the codes with which a movie states its colours
+    segment_colors    what the join must know about the colours of the segments
     layers            finds the layer of an image that holds its picture
     image_tags        describes an image
     movie_tags        describes a movie
@@ -26,6 +28,8 @@ is encoded in one piece during the join.
     display           makes thumbnails and display images
     burn_in           draws frame numbers
     encoding          encodes one segment, and joins segments
+    video_frames      converts and measures the frames for an encoder
+    hdr_tags          records HDR metadata in a movie
     aspect_tags       records the pixel aspect in the containers for which PyAV cannot
     encoder_options   the options of each encoder
     subtitles/        reads subtitle files, and writes their cues
@@ -34,5 +38,5 @@ is encoded in one piece during the join.
     bare_streams      decodes a package's JPEG 2000 frames, and encodes its sound
     probing           opens a media file, and describes a movie
 
-Any process may import the first eight. The others load PyAV, numpy or OpenImageIO, so a node's own process must not.
+Any process may import the first ten. The others load PyAV, numpy or OpenImageIO, so a node's own process must not.
 """

@@ -6,20 +6,18 @@ The video track is written with a placeholder for a title, which is then replace
 from __future__ import annotations
 
 import struct
-import zlib
 from fractions import Fraction
 from pathlib import Path
 
 from mesh.media.codecs import Container
 from mesh.media.errors import EncodingFailed
-from mesh.media.matroska import TRACK, VIDEO, child, children, element, track_list
+from mesh.media.matroska import replace_in_video
 
 PLACEHOLDER = "pixel aspect".ljust(67, ".")
 """With its terminating zero, it is as long as AVI's video properties."""
 _HEADER_BYTES = 1 << 20
 
-_NAME = 0x536E
-_DISPLAY_WIDTH, _DISPLAY_HEIGHT, _DISPLAY_UNIT, _VOID, _CRC = 0x54B0, 0x54BA, 0x54B2, 0xEC, 0xBF
+_DISPLAY_WIDTH, _DISPLAY_HEIGHT, _DISPLAY_UNIT = 0x54B0, 0x54BA, 0x54B2
 """The IDs of Matroska's elements (RFC 9559)."""
 _PIXELS, _RATIO = 0, 3
 """Display units. WebM allows only pixels."""
@@ -62,22 +60,5 @@ def _tag_avi(header: bytearray, size: tuple[int, int], shape: Fraction, rate: in
 
 
 def _tag_matroska(header: bytearray, width: int, height: int, unit: int) -> None:
-    tracks = track_list(header)
-    track = child(header, tracks, TRACK)
     display = {_DISPLAY_WIDTH: width, _DISPLAY_HEIGHT: height, _DISPLAY_UNIT: unit}
-    video = b"".join(
-        header[whole]
-        for kind, whole, _ in children(header, child(header, track, VIDEO))
-        if kind not in display
-    )
-    video += b"".join(element(kind, value.to_bytes(4)) for kind, value in display.items())
-    entry = b"".join(
-        element(kind, video) if kind == VIDEO else header[whole]
-        for kind, whole, _ in children(header, track)
-        if kind != _NAME
-    )
-    padding = track.stop - track.start - len(entry) - len(element(_VOID, b""))
-    header[track] = entry + element(_VOID, bytes(padding))
-    kind, _, checksum = next(children(header, tracks))
-    if kind == _CRC:
-        header[checksum] = zlib.crc32(header[checksum.stop : tracks.stop]).to_bytes(4, "little")
+    replace_in_video(header, {kind: value.to_bytes(4) for kind, value in display.items()})

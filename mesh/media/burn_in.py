@@ -9,8 +9,11 @@ from numpy.typing import NDArray
 from PIL import Image, ImageDraw, ImageFont
 
 
-def with_number(pixels: NDArray[Any], number: int) -> NDArray[Any]:
-    """Return a copy of RGB or RGBA pixels with the number in the bottom right corner, in white on black."""
+def with_number(pixels: NDArray[Any], number: int, level: float = 1.0) -> NDArray[Any]:
+    """Return a copy of RGB or RGBA pixels with the number in the bottom right corner, in white on black.
+
+    `level` is the value of that white, from 0 to 1.
+    """
     height, width = pixels.shape[:2]
     size, text = max(10, height // 24), f"{number:04d}"
     font = ImageFont.load_default(size)
@@ -18,6 +21,8 @@ def with_number(pixels: NDArray[Any], number: int) -> NDArray[Any]:
     ImageDraw.Draw(label).text((size // 4, 0), text, fill=255, font=font)
     white = np.iinfo(pixels.dtype).max
     grey = np.asarray(label)[-height:, -width:].astype(pixels.dtype) * (white // 255)
+    if level != 1:
+        grey = (grey * level).astype(pixels.dtype)
     result = pixels.copy()
     corner = result[-grey.shape[0] :, -grey.shape[1] :]
     corner[..., :3], corner[..., 3:] = grey[..., None], white

@@ -78,6 +78,8 @@ class VideoEncoder:
     even: Literal["", "width", "width and height"] = ""
     """The sides that must have an even number of pixels, because pairs of pixels share their colour."""
     min_size: tuple[int, int] = (1, 1)
+    depths: tuple[int, ...] = ()
+    """The bits a channel that it can store in place of those of `deep_pixels`."""
 
 
 _MP4, _MOV, _MKV, _WEBM, _AVI = Container
@@ -94,6 +96,7 @@ ENCODERS: Mapping[VideoCodec, VideoEncoder] = {
         "yuv420p10le",
         even="width and height",
         min_size=(32, 32),
+        depths=(12,),
     ),
     VideoCodec.VP9: VideoEncoder(
         "VP9", "libvpx-vp9", (_WEBM, _MKV, _MP4), "yuv420p", alpha_pixels="yuva420p"
@@ -114,7 +117,7 @@ ENCODERS: Mapping[VideoCodec, VideoEncoder] = {
     VideoCodec.DNXHR: VideoEncoder(
         "DNxHR", "dnxhd", (_MOV,), "yuv422p", "yuv422p10le", even="width", min_size=(256, 120)
     ),
-    VideoCodec.FFV1: VideoEncoder("FFV1", "ffv1", (_MKV, _AVI), "bgr0", "gbrp16le", "bgra"),
+    VideoCodec.FFV1: VideoEncoder("FFV1", "ffv1", (_MKV, _AVI), "bgr0", "gbrp16le", "bgra", depths=(10, 12)),
     VideoCodec.HUFFYUV: VideoEncoder("HuffYUV", "huffyuv", (_AVI,), "rgb24", alpha_pixels="bgra"),
     VideoCodec.PNG: VideoEncoder("PNG", "png", (_MOV, _AVI), "rgb24", alpha_pixels="rgba"),
     VideoCodec.QTRLE: VideoEncoder("QuickTime Animation", "qtrle", (_MOV,), "rgb24", alpha_pixels="argb"),

@@ -16,7 +16,8 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.media import color_spaces, icc, ocio
 from mesh.media.color_spaces import BT709, HDR, SRGB, ColorSpace, Curve
 from mesh.media.description import SQUARE, Alpha, PictureDescription
-from mesh.media.light import VIDEO_GAMMA, from_light, holding_space, to_light, to_xyz
+from mesh.media.errors import UnknownDisplay
+from mesh.media.light import VIDEO_GAMMA, from_light, holding_space, to_light, to_xyz, tone_mapped
 from mesh.media.output_spaces import OutputSpace
 from mesh.media.settings import ViewTransform
 from mesh.media.views import Floats, display_colors, srgb_encoded
@@ -101,11 +102,17 @@ class SourceImage:
 
     def _resolved(self, space: OutputSpace | None) -> OutputSpace | None:
         """Return None if the conversion is that of 0.5.0. That release refused HDR unless an override named it."""
+        color, view = self.color, self.view
         if space is None:
-            return OutputSpace.REC709 if self.color in HDR and not self.is_color_overridden else None
+            is_new = (color in HDR and not self.is_color_overridden) or bool(
+                view.table and view.display_space
+            )
+            return OutputSpace.REC709 if is_new else None
         space = self.own_space if space is OutputSpace.SOURCE else space
-        is_as_before = space is OutputSpace.REC709 and self.color not in HDR and not self.view.display_space
-        return None if is_as_before else space
+        if space is not OutputSpace.REC709 or color in HDR:
+            return space
+        display = _display_of(view) if _goes_through_view(color, view) else None
+        return None if display is None or display.is_plain else space
 
     def _is_stored_in(self, space: OutputSpace | None) -> bool:
         color, view = self.color, self.view
@@ -123,14 +130,20 @@ class SourceImage:
         color, view = self.color, self.view
         values, gain = np.nan_to_num(values, posinf=_BRIGHTEST, neginf=0), 1.0
         if _goes_through_view(color, view):
-            values, color = self._displayed(values), _display_of(view)
+            if (display := _display_of(view)) is None:
+                assert view.ocio is not None
+                raise UnknownDisplay(
+                    display=ocio.complete(view.ocio).display, config=Path(view.ocio.config).name, space=space
+                )
+            values, color = self._displayed(values), display
         elif color.is_light:
             gain = 2**view.exposure
-        if gain != 1 or not color.has_values_of(space.color):
-            light = to_light(values, color) * np.float32(gain)
-            if color in HDR and not space.is_hdr:
-                light = ocio.tone_mapped(light, is_wide=space is not OutputSpace.REC709)
-            values = from_light(light, space)
+        if color in HDR and not space.is_hdr:
+            if gain != 1:
+                values = from_light(to_light(values, color) * np.float32(gain), holding_space(color))
+            values = tone_mapped(values, color, space)
+        elif gain != 1 or not color.has_values_of(space.color):
+            values = from_light(to_light(values, color) * np.float32(gain), space)
         return np.asarray(np.fmin(np.fmax(values, 0), 1), np.float32)
 
     def _stored_over_black(self) -> NDArray[Any]:
@@ -174,29 +187,37 @@ class SourceImage:
 
 def own_space(color: ColorSpace, view: ViewTransform) -> OutputSpace:
     """Return the result that keeps the gamut and the dynamic range of such frames. Scene light has those of its view."""
-    if color.is_light and (color not in HDR or _goes_through_view(color, view)):
-        return holding_space(_display_of(view))
-    return holding_space(color)
+    if _goes_through_view(color, view):
+        return holding_space(_display_of(view) or SRGB)
+    is_scene_light = color.is_light and not (color.curve is Curve.OCIO and ocio.is_display(color.name))
+    return OutputSpace.REC709 if is_scene_light else holding_space(color)
 
 
 def _goes_through_view(color: ColorSpace, view: ViewTransform) -> bool:
     """The standard view only encodes light, so it suits every result. The others are made for one display."""
-    if (
-        color in HDR
-    ):  # a renderer's table is for its scene light, and the renderer has already applied it to these
-        return view.view is not View.STANDARD or view.ocio is not None
     return color.is_light and (view.view is not View.STANDARD or view.ocio is not None or bool(view.table))
 
 
-def _display_of(view: ViewTransform) -> ColorSpace:
-    return color_spaces.named(view.display_space) if view.display_space else SRGB
+def _display_of(view: ViewTransform) -> ColorSpace | None:
+    """Return the colour space of a view's results, or None if it is not known."""
+    if view.ocio is not None:
+        return ocio.display_color(view.ocio)
+    return color_spaces.named(view.display_space) if view.table and view.display_space else SRGB
 
 
-def checked_view(view: ViewTransform, color: ColorSpace) -> ViewTransform:
+def checked_view(view: ViewTransform, color: ColorSpace, space: OutputSpace | None = None) -> ViewTransform:
     """Convert one pixel, to raise now what a node would raise. Return the view with OpenColorIO's defaults filled in."""
     view = replace(view, ocio=view.ocio and ocio.complete(view.ocio))
-    SourceImage("", np.zeros((1, 1, 3), np.float32), view, color=color).shown(keep_alpha=False)
+    SourceImage("", np.zeros((1, 1, 3), np.float32), view, color=color).shown(keep_alpha=False, space=space)
     return view
+
+
+def for_ordinary_screen(values: Floats, view: ViewTransform) -> Floats:
+    """Convert the results of a view's table to sRGB, if they are for another display."""
+    if not (view.table and view.display_space):
+        return values
+    image = SourceImage("", values, ViewTransform(), color=color_spaces.named(view.display_space))
+    return np.divide(image.shown(keep_alpha=False, space=OutputSpace.REC709), 65535, dtype=np.float32)
 
 
 def in_scene(view: ViewTransform, folder: Path) -> ViewTransform:

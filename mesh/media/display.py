@@ -15,7 +15,7 @@ from PIL import Image, JpegImagePlugin, PngImagePlugin
 from mesh.errors import MeshError
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.codecs import HOW_TO_INSTALL, codec_version
-from mesh.media.conversion import SourceImage, resized, upright
+from mesh.media.conversion import SourceImage, for_ordinary_screen, resized, upright
 from mesh.media.description import square_size
 from mesh.media.errors import UnreadableFrame
 from mesh.media.frames import describe_image, layer_names, read_frame, read_layer, read_view_table
@@ -53,7 +53,7 @@ def sampling_step(size: tuple[int, int], side: int) -> int:
 
 
 def show_light(view: ViewTransform, table: Floats | None, light: Floats) -> Colors:
-    return (display_colors(light, view, table) * 255 + 0.5).astype(np.uint8)
+    return (for_ordinary_screen(display_colors(light, view, table), view) * 255 + 0.5).astype(np.uint8)
 
 
 def show_file(
@@ -61,13 +61,16 @@ def show_file(
 ) -> ShownImage:
     """Show a layer of an image file over black. `folder` holds the files of `view`. Raises UnreadableFrame, UnknownLayer."""
     layers = (MAIN, *layer_names(path))
-    view = replace(view, exposure=view.exposure + exposure)
     if layer in ("", MAIN):
-        image = _show_image(read_frame(path, view, folder, may_guess=True), side, exposure)
+        source = read_frame(path, view, folder, may_guess=True)
+        image = _show_image(replace(source, view=_brighter(source.view, exposure)), side, exposure)
         size, colors = image.size, image.colors
     elif layer in layers:
         channels, values = read_layer(path, layer)
-        picture, light = describe_image(path), partial(show_light, view, read_view_table(view, folder))
+        picture, light = (
+            describe_image(path),
+            partial(show_light, _brighter(view, exposure), read_view_table(view, folder)),
+        )
         size, step = square_size(picture.size, picture.aspect), sampling_step(picture.size, side)
         shown = show_pass(
             layer, channels, upright(values, picture.orientation)[::step, ::step], exposure, light
@@ -76,6 +79,10 @@ def show_file(
     else:
         raise UnknownLayer(layer=layer)
     return ShownImage(colors, size, worth_listing(dict.fromkeys(layers)))
+
+
+def _brighter(view: ViewTransform, stops: float) -> ViewTransform:
+    return replace(view, exposure=view.exposure + stops)
 
 
 def show_movie(path: Path, exposure: float) -> ShownImage:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 
 from mesh.media.codecs import ENCODERS, Container, VideoCodec
@@ -10,6 +11,9 @@ from mesh.media.settings import EncoderSpeed, MovieSettings
 
 def pixel_format(settings: MovieSettings) -> str:
     encoder = ENCODERS[settings.codec]
+    if settings.bits in encoder.depths:
+        usual = pixel_format(replace(settings, bits=0, deep=True))
+        return re.sub(r"\d\dle$", f"{settings.bits}le", usual)
     if keeps_alpha(settings):
         return "gbrap16le" if settings.deep and settings.codec is VideoCodec.FFV1 else encoder.alpha_pixels
     pixels = (settings.deep and encoder.deep_pixels) or encoder.pixels

@@ -5,37 +5,38 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from contextlib import contextmanager
 from fractions import Fraction
+from functools import partial
 from itertools import chain
 from pathlib import Path
 from typing import Any
 
 import av
-import numpy as np
 from av.container import OutputContainer
-from av.video.reformatter import ColorRange, Colorspace, Interpolation, VideoReformatter
+from av.video.reformatter import ColorRange
 from av.video.stream import VideoStream
-from numpy.typing import NDArray
 
 from mesh.media.aspect_tags import PLACEHOLDER, needs_placeholder, record_aspect
-from mesh.media.burn_in import with_number
 from mesh.media.codecs import ENCODERS, Container, VideoCodec
 from mesh.media.conversion import SourceImage
 from mesh.media.description import SQUARE
-from mesh.media.encoder_options import encoder_options, keeps_alpha, pixel_format, reorder_delay
+from mesh.media.encoder_options import encoder_options, pixel_format, reorder_delay
 from mesh.media.errors import EncodingFailed, MixedFrameSizes, SegmentsMismatch
+from mesh.media.hdr_tags import HdrTags
 from mesh.media.probing import open_media
+from mesh.media.segment_colors import SegmentColors
 from mesh.media.settings import MovieSettings, check_size
 from mesh.media.sound.encoding import SoundTrack
 from mesh.media.sound.plans import SoundMix
 from mesh.media.subtitles.cues import SubtitleTrack
 from mesh.media.subtitles.streams import SubtitleStreams
+from mesh.media.video_frames import FrameConverter
+from mesh.media.video_tags import BT709_TAGS
 from mesh.system import files
 
-_BT709 = 1
-"""The code of BT.709 for primaries, transfer function and matrix (ITU-T H.273)."""
-_RGB_FORMATS = {(1, 3): "rgb24", (1, 4): "rgba", (2, 3): "rgb48le", (2, 4): "rgba64le"}
-"""By bytes a channel and number of channels."""
 _QUICKTIME_FAMILY = (Container.MP4, Container.QUICKTIME)
+_RGB_MATRIX, _BT2020_MATRIX = 0, 9
+_DNXHR_COLOR, _DNXHR_BT2020 = 0x2C, 0b10
+_NO_HDR = HdrTags()
 
 
 def encode_segment(
@@ -46,12 +47,13 @@ def encode_segment(
     size: tuple[int, int],
     threads: int,
     numbers: Sequence[int] | None = None,
-) -> None:
+) -> SegmentColors:
     """Encode images, one at a time, as a silent movie. `numbers` are frame numbers to burn in."""
     images = iter(images)
     first = next(images)
     check_size(settings, *size)
-    pixels = pixel_format(settings)
+    pixels, converter = pixel_format(settings), FrameConverter(settings, first)
+    tags = converter.colors.tags
     if settings.codec is VideoCodec.MPEG4:
         threads = 1  # its parameter sets depend on the number of threads
     with _writing(target, settings) as movie:
@@ -63,14 +65,23 @@ def encode_segment(
         context.width, context.height, context.pix_fmt = *size, pixels
         _set_aspect(stream, first.aspect, settings)
         context.thread_count, context.thread_type = threads, "AUTO"
-        context.color_primaries = context.color_trc = _BT709
+        context.color_primaries, context.color_trc = tags.primaries, tags.transfer
         if pixels.startswith("yuv"):
-            context.colorspace, context.color_range = _BT709, ColorRange.MPEG
-        frames = _video_frames(_alike(chain([first], images), size, first.aspect), settings, numbers)
-        packets = (packet for frame in chain(frames, [None]) for packet in stream.encode(frame))
+            context.colorspace = tags.matrix
+            context.color_range = ColorRange.JPEG if tags.is_full_range else ColorRange.MPEG
+        elif tags != BT709_TAGS:
+            context.colorspace, context.color_range = _RGB_MATRIX, ColorRange.JPEG
+        alike = _alike(chain([first], images), size, first.aspect)
+        frames = _video_frames(alike, converter, settings.rate, numbers)
+        packets: Iterable[Any] = (
+            packet for frame in chain(frames, [None]) for packet in stream.encode(frame)
+        )
+        if settings.codec is VideoCodec.DNXHR and tags.matrix == _BT2020_MATRIX:
+            packets = _edited(packets, _as_bt2020_dnxhr)
         # x265 reports invalid decoding times for a segment of one or two frames.
         for packet in _retimed(packets, 0, settings):
             movie.mux(packet)
+    return converter.colors
 
 
 def _alike(images: Iterable[SourceImage], size: tuple[int, int], aspect: Fraction) -> Iterator[SourceImage]:
@@ -86,39 +97,12 @@ def _alike(images: Iterable[SourceImage], size: tuple[int, int], aspect: Fractio
 
 
 def _video_frames(
-    images: Iterable[SourceImage], settings: MovieSettings, numbers: Sequence[int] | None
+    images: Iterable[SourceImage], converter: FrameConverter, rate: Fraction, numbers: Sequence[int] | None
 ) -> Iterator[av.VideoFrame]:
-    reformatter = VideoReformatter()
     for index, image in enumerate(images):
-        shown = image.shown(keep_alpha=keeps_alpha(settings))
-        if numbers is not None:
-            shown = with_number(shown, numbers[index])
-        frame = _converted(shown, pixel_format(settings), reformatter)
-        frame.pts, frame.time_base = index, 1 / settings.rate
+        frame = converter.convert(image, None if numbers is None else numbers[index])
+        frame.pts, frame.time_base = index, 1 / rate
         yield frame
-
-
-def _converted(shown: NDArray[Any], pixels: str, reformatter: VideoReformatter) -> av.VideoFrame:
-    """Convert RGB to the encoder's pixel format. Left to itself, FFmpeg would use the matrix of BT.601."""
-    is_yuv = pixels.startswith("yuv")
-    if is_yuv and shown.itemsize == 2:  # FFmpeg takes 255 << 8 for white, and would exceed the narrow range
-        excess = shown >> 8
-        excess[..., 3:] = 0
-        shown = shown - excess
-    frame = av.VideoFrame.from_numpy_buffer(
-        np.ascontiguousarray(shown), _RGB_FORMATS[shown.itemsize, shown.shape[2]]
-    )
-    frame = reformatter.reformat(
-        frame,
-        format=pixels,
-        dst_colorspace=Colorspace.ITU709 if is_yuv else None,
-        src_color_range=ColorRange.JPEG,
-        dst_color_range=ColorRange.MPEG if is_yuv else ColorRange.JPEG,
-        interpolation=Interpolation.BILINEAR,
-        threads=1,
-    )
-    frame.color_primaries = frame.color_trc = _BT709  # ProRes takes its tags from the frame
-    return frame
 
 
 def join(
@@ -129,13 +113,15 @@ def join(
     settings: MovieSettings,
     progress: Callable[[int], None],
     subtitles: Sequence[SubtitleTrack] = (),
+    hdr: HdrTags = _NO_HDR,
 ) -> None:
     """Copy the segments' packets into one movie of `frames` frames, and add its sound and subtitles.
 
     Each segment is closed before the next is requested. `progress` gets the number of frames written so far.
     """
     stream, track, expected, written = None, None, None, 0
-    with _writing(target, settings, streamable=True) as movie:
+    add_hdr = partial(hdr.in_keyframe, codec=settings.codec, container=settings.container) if hdr else None
+    with _writing(target, settings, streamable=True, hdr=hdr) as movie:
         for path in segments:
             with open_media(path) as segment:
                 if not segment.streams.video:
@@ -151,11 +137,13 @@ def join(
                 )
                 if stream is None:
                     stream, expected = _add_copy(movie, source, settings), parameters
+                    if hdr:
+                        hdr.reserve(settings.container, stream.metadata)
                     track = SoundTrack(*sound, movie, frames, settings) if sound else None
                     texts = SubtitleStreams(movie, settings.container, subtitles)
                 if parameters != expected:
                     raise SegmentsMismatch(reason="they were encoded with different parameters")
-                for packet in _retimed(segment.demux(source), written, settings):
+                for packet in _retimed(_edited(segment.demux(source), add_hdr), written, settings):
                     packet.stream = stream
                     movie.mux(packet)
                     written += 1
@@ -167,6 +155,22 @@ def join(
             raise SegmentsMismatch(reason=f"they have {written} frames instead of {frames}")
         if track:
             track.finish()
+
+
+def _edited(packets: Iterable[Any], edit: Callable[[bytes], bytes] | None) -> Iterator[Any]:
+    """Change the bytes of the keyframes."""
+    for packet in packets:
+        if edit and packet.size and packet.is_keyframe:
+            copy = av.Packet(edit(bytes(packet)))
+            copy.pts, copy.time_base, copy.is_keyframe = packet.pts, packet.time_base, True
+            yield copy
+        else:
+            yield packet
+
+
+def _as_bt2020_dnxhr(frame: bytes) -> bytes:
+    """FFmpeg's encoder always states BT.709 in the frame's header, and decoders prefer that to the container's tag."""
+    return frame[:_DNXHR_COLOR] + bytes([frame[_DNXHR_COLOR] | _DNXHR_BT2020]) + frame[_DNXHR_COLOR + 1 :]
 
 
 def _add_copy(movie: OutputContainer, source: VideoStream, settings: MovieSettings) -> VideoStream:
@@ -202,7 +206,9 @@ def _retimed(packets: Iterable[Any], start: int, settings: MovieSettings) -> Ite
 
 
 @contextmanager
-def _writing(target: Path, settings: MovieSettings, *, streamable: bool = False) -> Iterator[OutputContainer]:
+def _writing(
+    target: Path, settings: MovieSettings, *, streamable: bool = False, hdr: HdrTags = _NO_HDR
+) -> Iterator[OutputContainer]:
     """Open a movie for writing, and delete it if anything fails. A streamable one can play while it downloads."""
     options = {"fflags": "+bitexact"}
     if settings.container in _QUICKTIME_FAMILY:
@@ -222,6 +228,8 @@ def _writing(target: Path, settings: MovieSettings, *, streamable: bool = False)
             size, aspect = (video.width, video.height), video.sample_aspect_ratio or SQUARE
         if needs_placeholder(settings.container, aspect):
             record_aspect(target, settings.container, size, aspect, settings.rate)
+        if hdr:
+            hdr.record(target, settings.container)
     except BaseException as error:
         files.remove(target)
         if isinstance(error, av.FFmpegError):

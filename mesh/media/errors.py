@@ -35,6 +35,32 @@ class MixedFrameSizes(MeshError):
     again, or leave it out {@with-frames:with --frames}. If all of a job's frames are {found}, submit it with that --resolution."""
 
 
+class MixedColorSpaces(MeshError):
+    """{name} is in {found}, but the movie starts in {expected}, so it cannot keep the colour space of its source. Choose one for
+    all frames, as in --colorspace pq."""
+
+    exit_code = ExitCode.USAGE
+
+
+class TooFewBits(MeshError):
+    """{name} is HDR, which needs more than the 8 bits of this preset. Use --preset h265, or leave out --colorspace to get a
+    tone-mapped movie."""
+
+    exit_code = ExitCode.USAGE
+
+
+class NoToneMapping(MeshError):
+    """This machine's OpenImageIO is too old to tone-map HDR, because it lacks ACES 2.0. Upgrade it with `pipx upgrade
+    render-mesh`, or with pip if you installed mesh that way."""
+
+
+class UnknownDisplay(MeshError):
+    """The colour space of the display {display!r} in {config} is not known, so it cannot be converted to {space}. Choose a
+    display whose colour space has a standard name or interop ID, or leave out --colorspace."""
+
+    exit_code = ExitCode.USAGE
+
+
 class UnreadableFrame(MeshError):
     """The image {name} cannot be read: {reason}. Render or copy it again."""
 

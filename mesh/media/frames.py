@@ -13,7 +13,7 @@ import numpy as np
 import OpenImageIO
 from numpy.typing import NDArray
 
-from mesh.media.color_spaces import LINEAR, Curve
+from mesh.media.color_spaces import HDR, LINEAR, ColorSpace, Curve, named
 from mesh.media.conversion import SourceImage, in_full_range, in_scene
 from mesh.media.description import NO_OVERRIDES, PictureDescription, SignalRange, SourceOverrides
 from mesh.media.errors import UnreadableFrame
@@ -62,8 +62,10 @@ def read_frame(
             _check_end(path, file, name)
         if not may_guess:
             picture.check(name)
-        if view.table and picture.color.curve in (Curve.LINEAR, Curve.OCIO) and not overrides.colorspace:
-            picture = replace(picture, color=LINEAR)  # the renderer made the table for its files' values
+        if not overrides.colorspace:
+            picture = replace(picture, color=_as_rendered(picture, view))
+            if view.table and picture.color in HDR:  # the renderer has already applied its view
+                view = ViewTransform()
         channels = [*layer.colors, *([] if layer.alpha is None else [layer.alpha])]
         as_float = picture.color.is_light and file.spec().format.basetype not in _INTEGERS
         pixels = _read_channels(file, name, layer.part, channels, as_float=as_float)
@@ -71,6 +73,16 @@ def read_frame(
         pixels = in_full_range(pixels, picture.bits)
     table = read_view_table(view, folder) if picture.color.is_light else None
     return SourceImage.described(name, pixels, picture, in_scene(view, folder), table)
+
+
+def _as_rendered(picture: PictureDescription, view: ViewTransform) -> ColorSpace:
+    """Return the colour space of a frame, given what its renderer has recorded in `view`."""
+    color = picture.color
+    if view.table and color.curve in (Curve.LINEAR, Curve.OCIO) and color not in HDR:
+        return LINEAR  # the renderer made the table for its files' values
+    if view.display_space and "color" in picture.assumed and not color.is_light:
+        return named(view.display_space)
+    return color
 
 
 def metered_exposure(paths: Sequence[Path], overrides: SourceOverrides) -> float:

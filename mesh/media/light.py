@@ -17,12 +17,14 @@ from mesh.media import icc, ocio
 from mesh.media.color_spaces import BT709, HDR, XYZ_TO_BT709, ColorSpace, Curve, Primaries
 from mesh.media.hdr_metadata import MAX_NITS, LightLevels
 from mesh.media.output_spaces import OutputSpace
-from mesh.media.views import Floats, inverse, mixed, srgb_decoded, srgb_encoded
+from mesh.media.views import Floats, interpolated, inverse, mixed, srgb_decoded, srgb_encoded
+from mesh.render.views import strips
 
 VIDEO_GAMMA = 2.4
 _BRADFORD = np.array(((0.8951, 0.2664, -0.1614), (-0.7502, 1.7135, 0.0367), (0.0389, -0.0685, 1.0296)))
 _GAMUT_TOLERANCE = 0.01
 """Profiles round their primaries, and adapting DCI's white moves those of P3 by less than this."""
+_TONE_POINTS = 65
 
 
 def to_light(values: Floats, color: ColorSpace) -> Floats:
@@ -49,9 +51,35 @@ def from_light(light: Floats, space: OutputSpace) -> Floats:
     """Return the values of a result. What is outside its gamut or above its peak is clipped."""
     if space.is_hdr:
         return ocio.from_light(light, space.color)
-    linear = _in_primaries(light, space.color.primaries).clip(0, 1)
-    # As for every other source, the values of BT.709 are those of sRGB (see `ColorSpace.is_plain`).
+    return _encoded(_in_primaries(light, space.color.primaries).clip(0, 1), space)
+
+
+def _encoded(linear: Floats, space: OutputSpace) -> Floats:
+    """As for every other source, the values of BT.709 are those of sRGB (see `ColorSpace.is_plain`)."""
     return linear ** np.float32(1 / VIDEO_GAMMA) if space is OutputSpace.REC2020 else srgb_encoded(linear)
+
+
+def tone_mapped(values: Floats, color: ColorSpace, space: OutputSpace) -> Floats:
+    """Convert the values of an HDR colour space to those of a result with a standard dynamic range.
+
+    OpenColorIO would take seconds for each frame of HD, so it only fills a table.
+    """
+    shown = np.empty(values.shape, np.float32)
+    for part, out in zip(strips(values), strips(shown), strict=True):
+        light = interpolated(
+            part * (_TONE_POINTS - 1), _tone_table(color, space.color.primaries), _TONE_POINTS
+        )
+        out[:] = _encoded(light.clip(0, 1), space)
+    return shown
+
+
+@cache
+def _tone_table(color: ColorSpace, primaries: Primaries) -> Floats:
+    """It holds light, because an encoding is too steep near the edge of the gamut to be interpolated."""
+    lattice = np.indices((_TONE_POINTS,) * 3, np.float32).reshape(3, -1)[::-1].T[None] / (_TONE_POINTS - 1)
+    is_pq = color == OutputSpace.PQ.color
+    pq = lattice if is_pq else from_light(to_light(lattice, color), OutputSpace.PQ).clip(0, 1)
+    return _in_primaries(ocio.tone_mapped(pq, is_wide=primaries != BT709), primaries)[0]
 
 
 def to_xyz(light: Floats) -> Floats:
@@ -71,9 +99,10 @@ def holding_space(color: ColorSpace) -> OutputSpace:
     return OutputSpace.REC2020
 
 
-def light_levels(pq: NDArray[np.uint16]) -> LightLevels:
+def light_levels(pq: NDArray[Any]) -> LightLevels:
     """Measure one frame of PQ values in RGB or RGBA, as `SourceImage.shown` returns them."""
-    nits = _pq_nits().take(np.maximum(np.maximum(pq[..., 0], pq[..., 1]), pq[..., 2]))
+    table = _pq_nits()[:: 257 if pq.itemsize == 1 else 1]
+    nits = table.take(np.maximum(np.maximum(pq[..., 0], pq[..., 1]), pq[..., 2]))
     peak, average = float(nits.max()), float(nits.mean(dtype=np.float64))
     return LightLevels(_whole_nits(peak), _whole_nits(average))
 

@@ -1,13 +1,14 @@
-"""Finds the elements of a Matroska or WebM header (RFC 9559), and reads the crop, which PyAV does not report."""
+"""Finds the elements of a Matroska or WebM header (RFC 9559), to read and write the tags that PyAV does not know."""
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+import zlib
+from collections.abc import Iterator, Mapping
 from contextlib import suppress
 from pathlib import Path
 
 _SEGMENT, _TRACKS, TRACK, VIDEO = 0x18538067, 0x1654AE6B, 0xAE, 0xE0
-_WIDTH, _HEIGHT = 0xB0, 0xBA
+_WIDTH, _HEIGHT, _NAME, _VOID, _CRC = 0xB0, 0xBA, 0x536E, 0xEC, 0xBF
 _CROPS = (0x54CC, 0x54DD, 0x54BB, 0x54AA)
 """Left, right, top and bottom."""
 _SIZE_BYTES = 2
@@ -29,6 +30,35 @@ def cropped_size(path: Path, stored: tuple[int, int]) -> tuple[int, int] | None:
                 if (tags.get(_WIDTH), tags.get(_HEIGHT)) == stored and size != stored and min(size) > 0:
                     return size
     return None
+
+
+def replace_in_video(
+    header: bytearray, contents: Mapping[int, bytes], *, reuses_padding: bool = False
+) -> None:
+    """Set elements of the first track's video settings. The track gives up its name to make room, so no other byte moves.
+
+    Raises ValueError if that is not enough.
+    """
+    tracks = track_list(header)
+    track, dropped = child(header, tracks, TRACK), (_NAME, _VOID) if reuses_padding else (_NAME,)
+    video = b"".join(
+        header[whole] for kind, whole, _ in children(header, first_video(header)) if kind not in contents
+    )
+    video += b"".join(element(kind, content) for kind, content in contents.items())
+    entry = b"".join(
+        element(kind, video) if kind == VIDEO else header[whole]
+        for kind, whole, _ in children(header, track)
+        if kind not in dropped
+    )
+    padding = track.stop - track.start - len(entry) - len(element(_VOID, b""))
+    header[track] = entry + element(_VOID, bytes(padding))
+    kind, _, checksum = next(children(header, tracks))
+    if kind == _CRC:
+        header[checksum] = zlib.crc32(header[checksum.stop : tracks.stop]).to_bytes(4, "little")
+
+
+def first_video(header: bytearray) -> slice:
+    return child(header, child(header, track_list(header), TRACK), VIDEO)
 
 
 def track_list(header: bytearray) -> slice:

@@ -22,10 +22,11 @@ from mesh.media.description import NO_OVERRIDES, FieldOrder, PictureDescription,
 from mesh.media.errors import UnsettledSource, UnusableMovie
 from mesh.media.matroska import cropped_size
 from mesh.media.movie_damage import checked_packets
-from mesh.media.movie_tags import LUMA_WEIGHTS, container_tags, describe_frame, stores_alpha
+from mesh.media.movie_tags import container_tags, describe_frame, stores_alpha
 from mesh.media.probing import DecodedFrame, filtered, open_media, picture_track, video_frames
 from mesh.media.quicktime import prores_aspect, sample_descriptions
 from mesh.media.settings import ViewTransform
+from mesh.media.video_tags import LUMA_WEIGHTS
 
 _MAX_DECODED_AHEAD = 48
 """It is faster to decode this many frames than to seek past them."""

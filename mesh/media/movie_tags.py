@@ -25,17 +25,8 @@ from mesh.media.description import (
 )
 from mesh.media.probing import DecodedFrame, filtered, picture_track
 from mesh.media.settings import exact_rate
+from mesh.media.video_tags import MATRICES
 
-LUMA_WEIGHTS = {
-    "BT.709": (0.2126, 0.0722),
-    "BT.601": (0.299, 0.114),
-    "BT.2020": (0.2627, 0.0593),
-    "FCC": (0.3, 0.11),
-    "SMPTE 240M": (0.212, 0.087),
-}
-"""The shares of red and blue in each Y'CbCr matrix."""
-_MATRICES = {1: "BT.709", 4: "FCC", 5: "BT.601", 6: "BT.601", 7: "SMPTE 240M", 9: "BT.2020"}
-"""By the codes of ITU-T H.273."""
 _MATRIX_OF = {REC709: "BT.709", REC601: "BT.601", REC2020: "BT.2020"}
 _FIELD_ORDERS = {
     2: FieldOrder.TOP_FIRST,
@@ -95,7 +86,7 @@ def describe_frame(
     primaries, transfer, code = (_stated(*tags) for tags in zip(inner, outer.color, strict=True))
     color, components = color_spaces.from_codes(primaries, transfer), frame.format.components
     is_rgb, stated_range = frame.format.is_rgb or frame.format.has_palette, frame.color_range or outer.range
-    matrix = _MATRIX_OF.get(color_spaces.named(overrides.colorspace)) or _MATRICES.get(code)
+    matrix = _MATRIX_OF.get(color_spaces.named(overrides.colorspace)) or MATRICES.get(code)
     is_hd = frame.width >= 1280 or frame.height > 576
     guess = "BT.2020" if color == REC2020 else "BT.709" if is_hd else "BT.601"
     is_grey = not is_rgb and len(components) < 3

@@ -10,8 +10,8 @@ import numpy as np
 import OpenImageIO
 from OpenImageIO import ImageBufAlgo
 
-from mesh.media.color_spaces import HDR, NAMED, XYZ_TO_BT709, ColorSpace
-from mesh.media.errors import UnknownColorSpace
+from mesh.media.color_spaces import HDR, NAMED, XYZ_TO_BT709, ColorSpace, named
+from mesh.media.errors import NoToneMapping, UnknownColorSpace
 from mesh.media.views import Floats, inverse, mixed
 from mesh.model.look import OcioView
 from mesh.render.ocio import OcioUnusable, checked
@@ -25,6 +25,8 @@ HDR_WHITE_NITS = 203
 _HDR_WHITE = HDR_WHITE_NITS / 100
 """OpenColorIO counts a display's light in units of 100 cd/m²."""
 _ACES = "ocio://studio-config-v4.0.0_aces-v2.0_ocio-v2.5"
+"""It is named in full, so that nodes with different versions of OpenColorIO tone-map the segments of a movie alike."""
+_SCENE = "ACES2065-1"
 _HDR_VIEW = ("Rec.2100-PQ - Display", "ACES 2.0 - HDR 1000 nits (Rec.2020)")
 _SDR_VIEW = ("sRGB - Display", "ACES 2.0 - SDR 100 nits (Rec.709)")
 _WIDE_SDR_VIEW = ("Display P3 - Display", "ACES 2.0 - SDR 100 nits (P3 D65)")
@@ -35,7 +37,7 @@ def to_light(values: Floats, name: str) -> Floats:
     space = _find(_STUDIO, name)
     if space is None:
         raise UnknownColorSpace(name=name, names=", ".join(NAMED))
-    if _config(_STUDIO).getColorSpaceFamilyByName(space) != "Display":
+    if not is_display(space):
         return _converted(values, space, _LINEAR_REC709, _STUDIO)
     white = _HDR_WHITE if any(space == one.name for one in HDR) else 1.0
     return mixed(_converted(values, space, _DISPLAY_XYZ, _STUDIO) / white, XYZ_TO_BT709)
@@ -47,15 +49,41 @@ def from_light(light: Floats, color: ColorSpace) -> Floats:
     return _converted(xyz, _DISPLAY_XYZ, color.name, _STUDIO)
 
 
-def tone_mapped(light: Floats, *, is_wide: bool) -> Floats:
-    """Convert the light of an HDR display to that of a standard one, whose gamut is P3 if it `is_wide`."""
-    pq = _buffer(from_light(light, NAMED["pq"]).clip(0, 1))
+def tone_mapped(pq: Floats, *, is_wide: bool) -> Floats:
+    """Convert PQ in BT.2020 to the light of a standard display, whose gamut is P3 if it `is_wide`. Raises NoToneMapping.
+
+    The inverse of an HDR view gives a scene that would look like this, and the SDR view of the same family shows that.
+    """
+    try:
+        _config(_ACES)
+    except OcioUnusable as error:
+        raise NoToneMapping from error
     scene = ImageBufAlgo.ociodisplay(
-        pq, *_HDR_VIEW, "ACES2065-1", inverse=True, colorconfig=_ACES, nthreads=1
+        _buffer(pq), *_HDR_VIEW, _SCENE, inverse=True, colorconfig=_ACES, nthreads=1
     )
     display, view = _WIDE_SDR_VIEW if is_wide else _SDR_VIEW
-    shown = ImageBufAlgo.ociodisplay(scene, display, view, "ACES2065-1", colorconfig=_ACES, nthreads=1)
+    shown = ImageBufAlgo.ociodisplay(scene, display, view, _SCENE, colorconfig=_ACES, nthreads=1)
     return to_light(_pixels(shown, _ACES), display)
+
+
+def is_display(name: str) -> bool:
+    """Whether the built-in configuration knows this colour space as that of a display."""
+    space = _find(_STUDIO, name)
+    return space is not None and _config(_STUDIO).getColorSpaceFamilyByName(space) == "Display"
+
+
+@cache
+def display_color(view: OcioView) -> ColorSpace | None:
+    """Return the colour space to which a view converts, or None if none of its names is a standard one."""
+    config, view = _config(view.config), complete(view)
+    space = config.getDisplayViewColorSpaceName(view.display, view.view)
+    space = view.display if space == "<USE_DISPLAY_NAME>" else space
+    interop = config.get_color_interop_id(space) if hasattr(config, "get_color_interop_id") else ""
+    for name in filter(None, (interop, space, *config.getAliases(space))):
+        color = named(name)
+        if color in HDR or not color.is_light or is_display(color.name):
+            return color
+    return None
 
 
 def light_by_profile(values: Floats, profile: bytes) -> Floats | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from enum import StrEnum
 
+from mesh.errors import marked
 from mesh.media.color_spaces import HDR, NAMED, ColorSpace
 
 
@@ -30,3 +31,17 @@ class OutputSpace(StrEnum):
     @property
     def is_pq(self) -> bool:
         return self in (OutputSpace.PQ, OutputSpace.PQ_P3)
+
+
+def reduction_note(source: OutputSpace) -> str:
+    """Return the note for a movie that has become BT.709 because no result was chosen."""
+    if source.is_hdr:
+        return marked(
+            "the frames are HDR ({source}), and the movie is tone-mapped to BT.709. For an HDR movie, use "
+            "--colorspace {source} with a preset of 10 bits, such as h265",
+            source=source,
+        )
+    return marked(
+        "the frames have a wide gamut, and the movie clips it to BT.709. To keep it, add --colorspace {source}",
+        source=source,
+    )

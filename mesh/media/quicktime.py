@@ -29,11 +29,11 @@ class SampleDescription:
 
 def sample_descriptions(path: Path, track_id: int) -> Iterator[SampleDescription]:
     with path.open("rb") as file:
-        for track in _boxes(file, range(path.stat().st_size), b"moov", b"trak"):
+        for track in boxes(file, range(path.stat().st_size), b"moov", b"trak"):
             header = _numbers(file, track, b"tkhd", 6)
             if header[5 if header[0] >> 24 else 3] != track_id:  # version 1 has longer dates
                 continue
-            for entry in _boxes(file, track, b"mdia", b"minf", b"stbl", b"stsd", None):
+            for entry in boxes(file, track, b"mdia", b"minf", b"stbl", b"stsd", None):
                 across, down = _numbers(file, entry, b"pasp", 2)
                 clap = _numbers(file, entry, b"clap", 4)
                 yield SampleDescription(
@@ -54,12 +54,12 @@ def prores_aspect(frame: memoryview) -> Fraction | None:
 
 def _numbers(file: BinaryIO, parent: range, kind: bytes, count: int) -> tuple[int, ...]:
     """Return the first numbers in a box. Missing ones are 0."""
-    content = next(_boxes(file, parent, kind), range(0))[: 4 * count]
+    content = next(boxes(file, parent, kind), range(0))[: 4 * count]
     file.seek(content.start)
     return struct.unpack(f">{count}I", file.read(len(content)).ljust(4 * count, b"\0"))
 
 
-def _boxes(file: BinaryIO, parent: range, kind: bytes | None, *below: bytes | None) -> Iterator[range]:
+def boxes(file: BinaryIO, parent: range, kind: bytes | None, *below: bytes | None) -> Iterator[range]:
     """Yield the place of the content of each box at a path. None matches every box."""
     while len(parent) >= 8:
         file.seek(parent.start)
@@ -71,5 +71,5 @@ def _boxes(file: BinaryIO, parent: range, kind: bytes | None, *below: bytes | No
             return
         if kind in (None, header[4:8]):
             content = parent[start + _LEADING_BYTES.get(kind, 0) : size]
-            yield from _boxes(file, content, *below) if below else [content]
+            yield from boxes(file, content, *below) if below else [content]
         parent = parent[size:]

@@ -14,6 +14,8 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.media.codecs import AUDIO_CODECS, ENCODERS, EXTENSIONS, AudioCodec, Container, VideoCodec
 from mesh.media.errors import BadFrameRate, BadMovieExtension, BadMovieSize, UnknownPreset
 from mesh.media.hdr_metadata import MasteringDisplay
+from mesh.media.output_spaces import OutputSpace
+from mesh.media.video_tags import VideoTags
 from mesh.model.bounds import AtMost, Range
 from mesh.model.extensible import added
 from mesh.model.features import Feature
@@ -55,6 +57,12 @@ class MovieSettings:
     sample_rate: Annotated[int, Range(8000, 192_000)] = 48_000
     volume: Annotated[float, Range(0, 100)] = 1.0
     """A factor for the sound's samples."""
+    colorspace: OutputSpace | None = added(None, Feature.COLOR)
+    """None gives BT.709, as every release does."""
+    tags: VideoTags | None = added(None, Feature.COLOR)
+    """For a renderer's own movie, they replace `colorspace`. The frames' values are then stored without a conversion."""
+    bits: Annotated[int, Range(0, 16)] = added(0, Feature.COLOR)
+    """The bits a channel of a `deep` movie, if the codec offers them. 0 selects its usual depth."""
 
     @property
     def extension(self) -> str:
@@ -76,6 +84,13 @@ class MovieSettings:
     def is_deep(self) -> bool:
         """Whether the movie may have more than 8 bits."""
         return self.deep or self.codec in (VideoCodec.PRORES, VideoCodec.PRORES_4444)
+
+    @property
+    def records_range(self) -> bool:
+        """Whether the codec or the container can state the full range. Otherwise players assume the narrow one."""
+        if self.codec in (VideoCodec.PRORES, VideoCodec.PRORES_4444, VideoCodec.DNXHR):
+            return False
+        return (self.codec, self.container) != (VideoCodec.MPEG4, Container.QUICKTIME)
 
     def at_rate(self, rate: Fraction) -> MovieSettings:
         return replace(self, rate_numerator=rate.numerator, rate_denominator=rate.denominator)
@@ -126,7 +141,9 @@ _PRESETS = {
 _DEFAULT_PRESETS = {".mp4": "review", ".mov": "prores422", ".mkv": "review", ".webm": "webm"}
 
 
-def settings_for(output: Path, preset: str | None, rate: Fraction) -> MovieSettings:
+def settings_for(
+    output: Path, preset: str | None, rate: Fraction, colorspace: OutputSpace | None = None
+) -> MovieSettings:
     """Return a preset's settings for the container that `output` names. Without a preset, the extension chooses one."""
     extension = output.suffix.lower()
     if preset is None:
@@ -135,6 +152,8 @@ def settings_for(output: Path, preset: str | None, rate: Fraction) -> MovieSetti
                 what="A movie", name=output.name, extensions=" or ".join(_DEFAULT_PRESETS)
             )
         preset = _DEFAULT_PRESETS[extension]
+        if preset == "review":
+            preset = default_preset(colorspace)
     if preset not in _PRESETS:
         raise UnknownPreset(preset=preset, presets=", ".join(PRESETS))
     settings = _PRESETS[preset]
@@ -144,7 +163,13 @@ def settings_for(output: Path, preset: str | None, rate: Fraction) -> MovieSetti
         raise BadMovieExtension(what=encoder.title, name=output.name, extensions=" or ".join(containers))
     container = containers[extension]
     audio = settings.audio if settings.audio in AUDIO_CODECS[container] else AUDIO_CODECS[container][0]
-    return replace(settings, container=container, audio=audio).at_rate(rate)
+    return replace(settings, container=container, audio=audio, colorspace=colorspace).at_rate(rate)
+
+
+def default_preset(colorspace: OutputSpace | None) -> str:
+    """Return the preset for MP4 and Matroska. It follows from the option alone, because the frames may not exist yet."""
+    may_be_hdr = colorspace is not None and (colorspace.is_hdr or colorspace is OutputSpace.SOURCE)
+    return "h265" if may_be_hdr else "review"
 
 
 def usual_extension(preset: str) -> str:

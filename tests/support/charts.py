@@ -158,3 +158,41 @@ def write_cineon(path, codes, label=b""):
     red, green, blue = np.moveaxis(np.round(codes * 1023).astype(np.uint32), -1, 0)
     path.write_bytes(header + (red << 22 | green << 12 | blue << 2).astype(">u4").tobytes())
     return path
+
+
+# --- wide gamuts and HDR ----------------------------------------------------------------------------------
+
+WIDE_LIGHT = np.array(
+    [
+        [(0.6, 0.05, 0.05), (-0.12, 0.62, 0.0), (0.9, -0.05, 0.02), (0.5, 0.3, 0.2)],
+        [(0.18, 0.18, 0.18), (1, 1, 1), (4, 4, 4), (0, 0, 0)],
+    ]
+)
+"""Linear Rec.709 in which 1 is 203 nits. Its green needs P3, its second red BT.2020, and its brightest grey HDR."""
+_PRIMARIES = {"rec709": REC709, "display-p3": P3, "pq-p3": P3}
+_M1, _M2, _C1, _C2, _C3 = 0.1593017578125, 78.84375, 0.8359375, 18.8515625, 18.6875
+_A, _B, _C = 0.17883277, 0.28466892, 0.55991073
+
+
+def held_by(space, light):
+    """Return the light that is left when a colour space has clipped it."""
+    points = _PRIMARIES.get(space, REC2020)
+    inside = light_in(points, light).clip(0, None if space in ("pq", "pq-p3", "hlg") else 1)
+    return inside @ (np.linalg.inv(_to_xyz(REC709, D65)) @ _to_xyz(points, D65)).T
+
+
+def values_in(space, light):
+    """Encode light as in IEC 61966-2-1, BT.1886 and BT.2100."""
+    linear = light_in(_PRIMARIES.get(space, REC2020), light)
+    if space in ("pq", "pq-p3"):
+        power = (linear * 203 / 10_000) ** _M1
+        return ((_C1 + _C2 * power) / (1 + _C3 * power)) ** _M2
+    if space == "hlg":
+        shown = linear * 203 / 1000
+        scene = shown * (shown @ (0.2627, 0.678, 0.0593)).clip(1e-9)[..., None] ** (-0.2 / 1.2)
+        return np.where(scene <= 1 / 12, np.sqrt(3 * scene), _A * np.log((12 * scene - _B).clip(1e-9)) + _C)
+    return linear.clip(0, 1) ** (1 / 2.4) if space == "rec2020" else srgb(linear.clip(0, 1))
+
+
+def enlarged(patches):
+    return patches.repeat(16, axis=0).repeat(16, axis=1)

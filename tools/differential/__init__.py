@@ -16,6 +16,7 @@
     live/      the same method for live views, with generated edits
     retakes/   the same method for reused frames, with generated edits
     playheads/ renders each kind of animation from two playheads, and lists those that are safe
+    displays/  the movie of each display that Blender offers
     report     the log of results, pair coverage and shares
 
 Nothing that runs in Blender imports `mesh`, and only `playheads` asks the product for names.

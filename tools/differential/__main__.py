@@ -15,6 +15,7 @@ from tools.differential import report, runs
 from tools.differential.batches import command as batches
 from tools.differential.batches import recipes as batch_recipes
 from tools.differential.blenders import ROOT, Blender, BlenderFailed, find_blender
+from tools.differential.displays.trials import display_cases, try_cases
 from tools.differential.farm import THIS_PYTHON
 from tools.differential.live.command import try_edits, try_seeds
 from tools.differential.live.trials import running_live_bench
@@ -94,6 +95,9 @@ def _parser() -> argparse.ArgumentParser:
     )
     playheads.add_argument("--subjects", nargs="+", default=[], metavar="NAME", help="try only these")
     playheads.add_argument("--write", action="store_true", help="write the outcome into this Blender's list")
+    commands.add_parser(
+        "displays", parents=[common], help="compare the movie of each display with Blender's own"
+    ).add_argument("--all", action="store_true", help="try every view and every codec with each display")
     commands.add_parser("choices", help="list the choices")
     return parser
 
@@ -107,7 +111,7 @@ def _folder(options: argparse.Namespace) -> Path:
 
 
 def _card(options: argparse.Namespace) -> dict[str, str]:
-    if options.card and options.command in ("batches", "live", "retakes", "saves", "playheads"):
+    if options.card and options.command in ("batches", "live", "retakes", "saves", "playheads", "displays"):
         raise BadRecipe(f"`{options.command}` does not run on the software card. Remove --card.")
     if not options.card:
         return {}
@@ -210,6 +214,11 @@ def _playheads(options: argparse.Namespace, blender: Blender) -> bool:
     return try_subjects(blender, options.subjects, _folder(options), writes=options.write)
 
 
+def _displays(options: argparse.Namespace, blender: Blender) -> bool:
+    with _bench(options, blender) as bench:
+        return try_cases(bench, display_cases(blender, every_view=options.all))
+
+
 def _list_choices() -> None:
     for slot, choices in CHOICES.items():
         print(slot.name.lower())
@@ -237,6 +246,7 @@ def main(arguments: Sequence[str]) -> int:
                 "retakes": _retakes,
                 "saves": _saves,
                 "playheads": _playheads,
+                "displays": _displays,
             }
             return 0 if commands[options.command](options, blender) else 1
     except (BadRecipe, BlenderFailed, NoPythonForBlender, software_card.NoSoftwareCard) as error:

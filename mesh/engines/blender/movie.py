@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import shutil
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import Any
@@ -17,6 +18,7 @@ from mesh.engines.scene_movie import SceneMovie
 from mesh.errors import MeshError
 from mesh.media.codecs import AUDIO_CODECS, ENCODERS, AudioCodec, Container, VideoCodec
 from mesh.media.settings import EncoderSpeed, MovieSettings, exact_rate
+from mesh.media.video_tags import BT709_TAGS, VideoTags
 from mesh.scenes.pack import listed
 
 _CONTAINERS = {
@@ -44,6 +46,11 @@ class ObsoleteMovie(MeshError):
     """The farm cannot encode the obsolete formats AVI JPEG and AVI Raw. In Blender, choose FFmpeg Video under Output."""
 
 
+class UnknownMovieColors(MeshError):
+    """The farm could not find out how Blender tags a movie for this scene's display. In Blender, choose another display under
+    Render > Color Management, or {@movie:name a movie with --movie}."""
+
+
 class MissingSounds(MeshError):
     """The movie's sound cannot be mixed, because these files are missing: {files}. {@restore-files:Restore {them}}, or
     {@allow-missing:use --allow-missing} to mix without them."""
@@ -53,9 +60,18 @@ class MissingSounds(MeshError):
 
 
 def scene_movie(
-    scanner: Scanner, wish: Wish[Options], frames: Sequence[int], folder: Path
+    scanner: Scanner,
+    wish: Wish[Options],
+    frames: Sequence[int],
+    folder: Path,
+    tags: VideoTags | None = BT709_TAGS,
 ) -> SceneMovie | None:
-    """Return the movie that the scene's output asks for, if any. Blender mixes its sound into `folder`."""
+    """Return the movie that the scene's output asks for, if any. Blender mixes its sound into `folder`.
+
+    `tags` are those of `SceneDisplay`.
+    """
+    if tags is None:
+        raise UnknownMovieColors
     first, last = min(frames), max(frames)
     with scanner.start("movie") as blender:
         wishes, mapped = wish.options.wishes(wish.size), foreign_prefixes(wish.volumes)
@@ -64,15 +80,15 @@ def scene_movie(
         )
         if facts is None:
             return None
-        settings, prefix = movie_settings(facts), wish.options.file_output_folder
+        settings, prefix = (
+            _for_display(movie_settings(facts), tags, facts["bits"]),
+            wish.options.file_output_folder,
+        )
         output, *others = (
             path.with_name(f"{prefix}-{path.name}") if prefix else path for path in map(Path, facts["paths"])
         )
         movie = partial(SceneMovie, output, settings, other_outputs=tuple(others))
-        is_reduced = settings.deep and settings.codec is VideoCodec.VP9
-        notes: tuple[str, ...] = (
-            "the movie has 8 bits a channel, the most for VP9 on the farm",
-        ) * is_reduced
+        notes = tuple(_differences(settings, tags, facts["bits"]))
         if facts["audio_codec"] == "NONE" or not facts["has_sound"]:
             return movie(None, notes)
         if first < 0 or len(frames) != last - first + 1:
@@ -91,6 +107,28 @@ def scene_movie(
     asked, used = facts["audio_codec"], settings.audio.name
     notes += () if asked == used else (f"the sound is encoded as {used}, because {asked} is not available",)
     return movie(sound, notes, tuple(facts["sounds"]))
+
+
+def _for_display(settings: MovieSettings, tags: VideoTags, bits: int) -> MovieSettings:
+    """A movie for an sRGB display keeps the settings that every release understands."""
+    if tags == BT709_TAGS:
+        return settings
+    stored = replace(tags, is_full_range=tags.is_full_range and settings.records_range)
+    return replace(settings, tags=stored, bits=bits if bits in ENCODERS[settings.codec].depths else 0)
+
+
+def _differences(settings: MovieSettings, tags: VideoTags, bits: int) -> Iterator[str]:
+    """Yield a note for each way in which the picture is stored otherwise than in Blender's movie."""
+    title = ENCODERS[settings.codec].title
+    if settings.deep and settings.codec is VideoCodec.VP9:
+        yield "the movie has 8 bits a channel, the most for VP9 on the farm"
+    elif bits == 12 and not settings.bits and settings.codec in (VideoCodec.H265, VideoCodec.AV1):
+        yield f"the movie has 10 bits a channel, because the farm has no 12-bit {title} for this display"
+    if settings.tags and settings.tags != tags:
+        yield (
+            f"the movie has the narrow range, because {title} cannot state another one here. "
+            "Blender writes the full range, which players then show with too much contrast"
+        )
 
 
 def movie_settings(facts: Any) -> MovieSettings:

@@ -23,6 +23,7 @@ from mesh.engines.blender.cards import piece_side
 from mesh.engines.blender.carried_state import plan_carried_state
 from mesh.engines.blender.colors import color_config
 from mesh.engines.blender.cuts import missed_cuts, plan_cuts
+from mesh.engines.blender.displays import scene_display
 from mesh.engines.blender.header import saved_by
 from mesh.engines.blender.inside.piece_versions import CUTS_SINCE, SUMS_SINCE
 from mesh.engines.blender.inspection import Inspection, inspecting
@@ -209,7 +210,9 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         implied_options=_implied_options(facts),
         still_notes=tuple(carried_notes) if len(frames) == 1 else (),
         movie=MovieExport(
-            partial(scene_movie, scanner, wish, frames) if facts["movie"] else None,
+            partial(scene_movie, scanner, wish, frames, tags=facts["display"].tags)
+            if facts["movie"]
+            else None,
             manual_note,
             partial(movie_note, numbers=(min(frames), max(frames)), facts=facts),
         ),
@@ -350,9 +353,10 @@ def _look(blender: Program, scanner: Scanner, wish: Wish[Options], project: Path
     facts["unknown_colors"] = color_names(blender.take_warnings())
     if not may_read_anything(facts, wish.options):
         leave_out_unread(blender, facts, wish, project)
-    # This comes last, because planning continues even if this step crashes Blender.
+    # These come last, because planning continues even if they crash Blender.
+    facts["display"] = scene_display(blender, facts)
     facts["generated"] = playback_files(
-        blender, facts, is_trusted=not scanner.addons and scanner.reads is None
+        blender, facts, facts["display"], is_trusted=not scanner.addons and scanner.reads is None
     )
     return facts
 

@@ -11,6 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.config.paths import Paths
+from mesh.engines.blender.displays import LINEAR_FILES, SceneDisplay
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Playback
@@ -22,8 +23,6 @@ from mesh.system import files as system_files
 
 _AGX_SINCE = (4, 0)
 _MAX_CACHED_TABLES = 16
-_LINEAR = (".exr", ".hdr", ".dpx")
-"""Blender writes these without the view transform."""
 
 
 def job_playback(options: Options, read: Callable[[str], bytes | None]) -> Playback:
@@ -33,13 +32,15 @@ def job_playback(options: Options, read: Callable[[str], bytes | None]) -> Playb
     return stored_playback(read) or Playback(view=ViewTransform(view, options.exposure or 0.0))
 
 
-def playback_files(blender: Program, facts: Any, *, is_trusted: bool) -> dict[str, bytes]:
+def playback_files(
+    blender: Program, facts: Any, display: SceneDisplay, *, is_trusted: bool
+) -> dict[str, bytes]:
     """Return the files to upload with a scene. `blender` has just inspected it and found `facts`.
 
     Unless it `is_trusted`, nothing that it returns is kept for other scenes.
     """
     # The sums that users watch are linear light, whatever the format of the finished files.
-    is_linear = facts.get("sampling") or any(file.endswith(_LINEAR) for file in facts["pictures"])
+    is_linear = facts.get("sampling") or any(file.endswith(LINEAR_FILES) for file in facts["pictures"])
     view, files = ViewTransform(), {}
     if is_linear:
         view = ViewTransform(View.AGX, facts["view"]["exposure"])
@@ -47,6 +48,7 @@ def playback_files(blender: Program, facts: Any, *, is_trusted: bool) -> dict[st
             space = "" if facts.get("sampling") else facts["view"].get("file_space", "")
             files[VIEW_TABLE] = _view_table(blender, facts["view"], space, may_keep=is_trusted)
             view = replace(view, table=VIEW_TABLE)
+    view = replace(view, display_space=display.space, mastering=display.mastering)
     (width, height), aspect = facts["file_size"], facts["pixel_aspect"]
     size = None if facts["file_size"] == facts["size"] else (width, height)
     playback = Playback(

@@ -7,7 +7,7 @@ from dataclasses import replace
 from fractions import Fraction
 from pathlib import Path
 
-from mesh.engines.contract import Control, File, Files, GivenUp, InputFrame, Scene, Session
+from mesh.engines.contract import Control, FailedHere, File, Files, GivenUp, InputFrame, Scene, Session
 from mesh.engines.movie_options import (
     SUBTITLES,
     MovieOptions,
@@ -17,12 +17,17 @@ from mesh.engines.movie_options import (
     package_folder,
     sound_name,
 )
+from mesh.engines.payloads.inputs import BadInput
 from mesh.engines.payloads.source_frames import read_input
 from mesh.media.conversion import SourceImage
 from mesh.media.description import NO_OVERRIDES
 from mesh.media.encoder_options import as_older_nodes
 from mesh.media.encoding import encode_segment, join
+from mesh.media.errors import NoToneMapping, SegmentsMismatch
 from mesh.media.frames import read_frame
+from mesh.media.hdr_tags import HdrTags
+from mesh.media.output_spaces import reduction_note
+from mesh.media.segment_colors import SegmentColors
 from mesh.media.sound.planning import plain_mix
 from mesh.media.sound.plans import SoundMix
 from mesh.media.subtitles.cues import SubtitleTrack
@@ -32,6 +37,9 @@ from mesh.packages.decoding import decode_frame
 from mesh.packages.reading.package import Package, read_package
 from mesh.scenes.folder import scene_file
 from mesh.system import files
+from mesh.wire.codec import BadMessage, decode_record, encode_record
+
+_COLORS, _MAX_COLORS_BYTES = "*.colors", 256
 
 
 class MovieSession(Session):
@@ -58,6 +66,10 @@ class MovieSession(Session):
                 for one in inputs
             )
             return self._encode(unit, images, control)
+        colors = SegmentColors.merged([_colors_of(segment) for segment in inputs])
+        if colors.reduced and not options.knows_colors:
+            control.warn(reduction_note(colors.reduced))
+        mastering = options.view.mastering if colors.tags.is_hdr else None
         join(
             _deleted_after_use(one.file(self._name) for one in inputs),
             options.count,
@@ -66,6 +78,7 @@ class MovieSession(Session):
             options.settings,
             lambda done: _report(unit, control, done / options.count),
             self._subtitles(options.subtitles) if options.subtitles else (),
+            HdrTags(mastering, colors.levels if colors.tags.is_pq else None),
         )
         return Files(unit, (File(self._name, self._target),))
 
@@ -109,15 +122,35 @@ class MovieSession(Session):
                 _report(unit, control, done / len(frames))
                 yield image
 
-        encode_segment(
-            images(),
-            self._target,
-            as_older_nodes(options.settings) if options.source is None else options.settings,
-            size=(scene.picture.width, scene.picture.height),
-            threads=scene.threads,
-            numbers=frames if options.burn_in else None,
-        )
-        return Files(unit, (File(self._name, self._target),))
+        try:
+            colors = encode_segment(
+                images(),
+                self._target,
+                as_older_nodes(options.settings) if options.source is None else options.settings,
+                size=(scene.picture.width, scene.picture.height),
+                threads=scene.threads,
+                numbers=frames if options.burn_in else None,
+            )
+        except NoToneMapping as error:
+            raise FailedHere(reason=str(error)) from error
+        results = [File(self._name, self._target)]
+        if colors != SegmentColors():
+            results.append(File(_COLORS, encode_record(colors)))
+        return Files(unit, tuple(results))
+
+
+def _colors_of(segment: InputFrame) -> SegmentColors:
+    """An ordinary segment has no such file. A damaged one fails when its picture is read."""
+    try:
+        path = segment.file(_COLORS)
+    except BadInput:
+        return SegmentColors()
+    try:
+        return decode_record(SegmentColors, path.read_bytes(), _MAX_COLORS_BYTES)
+    except BadMessage as error:
+        raise SegmentsMismatch(reason="the description of their colours is damaged") from error
+    finally:
+        files.remove(path)
 
 
 def _report(unit: Unit, control: Control, fraction: float) -> None:

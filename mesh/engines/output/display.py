@@ -24,6 +24,7 @@ from mesh.engines.sandbox.paths import libraries
 from mesh.engines.worker.starter import serve
 from mesh.errors import ExitCode, MeshError
 from mesh.media import display, passes
+from mesh.media.conversion import for_ordinary_screen
 from mesh.media.display import ShownImage
 from mesh.media.frames import MAX_SIDE, read_view_table
 from mesh.media.layers import group_channels
@@ -53,7 +54,8 @@ def answer(request: Message, folder: Path) -> Message:
             isinstance(request, ReadViewTable)
             and (table := read_view_table(request.view, folder)) is not None
         ):
-            (folder / IMAGE_FILE).write_bytes(table.astype("<f4").tobytes())
+            shown = for_ordinary_screen(table[None], request.view)
+            (folder / IMAGE_FILE).write_bytes(shown.astype("<f4").tobytes())
             return request
         if isinstance(request, MakeImage):
             show = _show_files if request.picture.files else _show_pixels

@@ -58,6 +58,7 @@ def describe(
         "paths": [SNAPSHOT_MARK.sub("", frame_path(scene, first, view)) for view in views or [""]],
         "rate": render.fps / render.fps_base,
         "deep": image.color_depth not in ("", "8"),
+        "bits": int(image.color_depth or 8),
         "alpha": image.color_mode == "RGBA",
         "has_sound": bool(sounds),
         "sounds": paths,

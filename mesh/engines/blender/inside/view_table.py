@@ -15,7 +15,7 @@ _TABLE_POINTS = 65
 
 def describe_view(scene: Any) -> dict[str, Any]:
     """Return the scene's exposure, and a text that is equal for scenes with equal tables, or empty if that is unknown."""
-    owner = _color_owner(scene)
+    owner = color_owner(scene)
     view = owner.view_settings
     values = [bpy.app.version_string, getattr(getattr(bpy.data, "colorspace", None), "working_space", "")]
     for settings in (owner.display_settings, view):
@@ -36,6 +36,7 @@ def describe_view(scene: Any) -> dict[str, Any]:
         "exposure": view.exposure,
         "key": key,
         "file_space": _file_space(scene),
+        "tags_files": bpy.app.version >= (5, 0),
     }
 
 
@@ -50,7 +51,7 @@ def bake_view(scene: str, path: str, space: str) -> None:
         output.media_type = "IMAGE"
     output.file_format = "PNG"
     output.color_mode, output.color_depth, chosen.render.dither_intensity = "RGB", "16", 0
-    exposure = _color_owner(chosen).view_settings.exposure
+    exposure = color_owner(chosen).view_settings.exposure
     axis = [(2 ** (point / 4 - 10) - 2**-10) / 2**exposure for point in range(_TABLE_POINTS)]
     image = bpy.data.images.new(
         "view", _TABLE_POINTS**2, _TABLE_POINTS, float_buffer=True, is_data=bool(space)
@@ -69,12 +70,13 @@ def bake_view(scene: str, path: str, space: str) -> None:
 def _file_space(scene: Any) -> str:
     """Return the colour space to which the scene's output converts linear files, if it does."""
     output = scene.render.image_settings
-    if _color_owner(scene) is scene or not output.has_linear_colorspace:
+    if color_owner(scene) is scene or not output.has_linear_colorspace:
         return ""
     space = output.linear_colorspace_settings
     return "" if space.is_data else str(space.name)
 
 
-def _color_owner(scene: Any) -> Any:
+def color_owner(scene: Any) -> Any:
+    """Return the scene, or its output if that overrides the colour management."""
     output = scene.render.image_settings
     return output if getattr(output, "color_management", "") == "OVERRIDE" else scene
