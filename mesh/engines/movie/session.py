@@ -111,7 +111,13 @@ class MovieSession(Session):
         spans = self._package.frames(playlist, frames.start - 1, frames.stop - 1)
         for number, span in zip(frames, spans, strict=True):
             name = f"{number} of {span.track.path.name}"
-            yield decode_frame(span, name, is_xyz=not playlist.is_imf, threads=self._scene.threads)
+            yield decode_frame(
+                span,
+                name,
+                self._options.settings.colorspace,
+                is_xyz=not playlist.is_imf,
+                threads=self._scene.threads,
+            )
 
     def _encode(self, unit: Unit, sources: Iterable[SourceImage], control: Control) -> Files:
         scene, options = self._scene, self._options

@@ -19,6 +19,7 @@ from mesh.jobs.spec.values import Duration, FiniteNumber, NameList, OneOf, Whole
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.color_spaces import NAMED
 from mesh.media.description import MAX_ASPECT, Alpha, SignalRange
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.settings import PRESETS
 from mesh.model.controls import MAX_NODES, MAX_SCOUTS
 from mesh.model.delivery import Destination
@@ -39,7 +40,16 @@ SUBTITLE_FIELDS = (
     *("subtitles", "subtitle_language", "captions", "caption_language"),
     *("subtitle_start", "subtitle_time", "subtitle_encoding"),
 )
-SHARED = ("fps", "sound", "stems", "channel_order", "sound_start", *SOURCE_FIELDS, *SUBTITLE_FIELDS)
+SHARED = (
+    "fps",
+    "sound",
+    "stems",
+    "channel_order",
+    "sound_start",
+    "colorspace",
+    *SOURCE_FIELDS,
+    *SUBTITLE_FIELDS,
+)
 """The fields that apply to a movie and to a package. `mesh package` has the same options."""
 
 
@@ -198,6 +208,13 @@ class JobSpec:
         metavar="FRAME",
     )
     burn_in: bool = key(False, "Show frame numbers in the movie.", NONE)
+    colorspace: OutputSpace | None = key(
+        None,
+        "The colour space of the movie or the package. pq, pq-p3 and hlg are HDR, and source keeps that of the frames. "
+        "Default: rec709, to which HDR is tone-mapped. A DCP keeps P3.",
+        NONE,
+        read=OneOf(OutputSpace),
+    )
     source_colorspace: str | None = key(
         None,
         f"Read the frames in this colour space: {', '.join(NAMED)}, or a name from OpenColorIO. Default: as tagged.",

@@ -106,6 +106,7 @@ SECTIONS = {
             "For a source of another size: scale and pad (the default), scale and crop, or only pad.",
             read=AnyCase(FrameFit),
         ),
+        FIELDS["colorspace"],
         _option(
             "--bit-rate",
             "The Mbit/s that no frame may exceed. Default: 200, or 800 for IMF wider than 2048 pixels.",
