@@ -23,6 +23,9 @@ class FaultCondition(StrEnum):
     """No frames, but every movie and package of them, because the files do not state the colours of their display."""
 
 
+OF_PARTS = (FaultCondition.OWN_MOVIE, FaultCondition.WIDE_DISPLAY, FaultCondition.UNTAGGED_DISPLAY)
+
+
 @runtime_checkable
 class HasEarlierFaults(Protocol):
     """An engine whose plans can have `earlier_faults`. Only its shots are scanned again after an upgrade."""

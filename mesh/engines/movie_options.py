@@ -6,6 +6,7 @@ from typing import Annotated
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.description import SourceOverrides
+from mesh.media.hdr_metadata import MasteringDisplay
 from mesh.media.settings import MovieSettings, ViewTransform
 from mesh.media.sound.plans import SoundMix
 from mesh.model.bounds import Range
@@ -68,6 +69,10 @@ class MovieOptions:
     frame_file: str = added("", Feature.SOURCE_TAGS)
     """Which file of each input frame is encoded, such as `*_R.png` for the right eye. The default is its first."""
     subtitles: SubtitleTiming | None = added(None, Feature.SUBTITLES)
+
+    @property
+    def mastering(self) -> MasteringDisplay | None:
+        return self.settings.mastering if self.settings.tags else self.view.mastering
 
     @property
     def knows_colors(self) -> bool:

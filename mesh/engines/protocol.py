@@ -23,6 +23,7 @@ from mesh.engines.display_protocol import ImageMade, MakeImage, MergeImages, Rea
 from mesh.engines.reuse import Earlier, FindEarlier
 from mesh.engines.work import SampleWork
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.output_spaces import OutputSpace
 from mesh.model.bounds import AtMost, Range
 from mesh.model.lineage import Lineage
 from mesh.model.look import Look, Remark
@@ -344,6 +345,8 @@ class CheckLook(Message):
     look: Look
     colorspace: str = ""
     """If it is set, the look must also be able to show a source in this colour space."""
+    result: OutputSpace | None = None
+    """If it is set, the look's results must be convertible to it."""
 
 
 @dataclass(frozen=True, slots=True)

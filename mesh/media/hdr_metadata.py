@@ -11,6 +11,8 @@ from mesh.model.bounds import AtMost, Range
 
 MAX_NITS = 10_000
 """The light of PQ's highest code, in cd/m²."""
+HDR_WHITE_NITS = 203
+"""The reference white of ITU-R BT.2408."""
 CHROMATICITY_STEPS, LUMINANCE_STEPS = 50_000, 10_000
 MASTERING_GAMUTS = {
     name: tuple(round(value * CHROMATICITY_STEPS) for value in NAMED[space].primaries)

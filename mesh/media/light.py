@@ -15,7 +15,7 @@ from numpy.typing import NDArray
 
 from mesh.media import icc, ocio
 from mesh.media.color_spaces import BT709, HDR, XYZ_TO_BT709, ColorSpace, Curve, Primaries
-from mesh.media.hdr_metadata import MAX_NITS, LightLevels
+from mesh.media.hdr_metadata import HDR_WHITE_NITS, MAX_NITS, LightLevels
 from mesh.media.output_spaces import OutputSpace
 from mesh.media.views import Floats, interpolated, inverse, mixed, srgb_decoded, srgb_encoded
 from mesh.render.views import strips
@@ -116,7 +116,7 @@ def _whole_nits(nits: float) -> int:
 def _pq_nits() -> Floats:
     """Return the light of every 16-bit code."""
     greys = np.linspace(0, 1, 65536, dtype=np.float32)[None, :, None].repeat(3, axis=2)
-    return np.asarray(to_light(greys, OutputSpace.PQ.color)[0, :, 1] * ocio.HDR_WHITE_NITS, np.float32)
+    return np.asarray(to_light(greys, OutputSpace.PQ.color)[0, :, 1] * HDR_WHITE_NITS, np.float32)
 
 
 def _cineon_decoded(values: Floats) -> Floats:

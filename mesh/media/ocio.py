@@ -12,6 +12,7 @@ from OpenImageIO import ImageBufAlgo
 
 from mesh.media.color_spaces import HDR, NAMED, XYZ_TO_BT709, ColorSpace, named
 from mesh.media.errors import NoToneMapping, UnknownColorSpace
+from mesh.media.hdr_metadata import HDR_WHITE_NITS
 from mesh.media.views import Floats, inverse, mixed
 from mesh.model.look import OcioView
 from mesh.render.ocio import OcioUnusable, checked
@@ -20,8 +21,6 @@ from mesh.system.staging import staging_folder
 _STUDIO = "ocio://studio-config-latest"
 """The built-in configuration that has the colour spaces of cameras too."""
 _LINEAR_REC709, _DISPLAY_XYZ = "Linear Rec.709 (sRGB)", "CIE XYZ-D65 - Display-referred"
-HDR_WHITE_NITS = 203
-"""The reference white of ITU-R BT.2408, in cd/m²."""
 _HDR_WHITE = HDR_WHITE_NITS / 100
 """OpenColorIO counts a display's light in units of 100 cd/m²."""
 _ACES = "ocio://studio-config-v4.0.0_aces-v2.0_ocio-v2.5"

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from enum import StrEnum
 
 from mesh.errors import marked
-from mesh.media.color_spaces import HDR, NAMED, ColorSpace
+from mesh.media.color_spaces import HDR, NAMED, ColorSpace, Curve, named
 
 
 class OutputSpace(StrEnum):
@@ -45,3 +46,22 @@ def reduction_note(source: OutputSpace) -> str:
         "the frames have a wide gamut, and the movie clips it to BT.709. To keep it, add --colorspace {source}",
         source=source,
     )
+
+
+def space_of_name(name: str) -> OutputSpace | None:
+    """Like `light.holding_space`, for a process that must not load OpenColorIO. Return None if only that could tell."""
+    color = named(name)
+    if color in HDR:
+        return next(space for space in OutputSpace if space.is_hdr and space.color == color)
+    if color.curve is Curve.OCIO:
+        return None
+    if color.is_light or color.is_plain:
+        return OutputSpace.REC709
+    return OutputSpace.DISPLAY_P3 if color in (NAMED["display-p3"], NAMED["dci-p3"]) else OutputSpace.REC2020
+
+
+def widest(spaces: Collection[OutputSpace]) -> OutputSpace:
+    """Return the smallest result that holds all of these."""
+    if len(set(spaces)) > 1 and any(space.is_hdr for space in spaces):
+        return OutputSpace.PQ
+    return max(spaces, key=list(OutputSpace).index)

@@ -13,7 +13,7 @@ from typing import Annotated
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.codecs import AUDIO_CODECS, ENCODERS, EXTENSIONS, AudioCodec, Container, VideoCodec
 from mesh.media.errors import BadFrameRate, BadMovieExtension, BadMovieSize, UnknownPreset
-from mesh.media.hdr_metadata import MasteringDisplay
+from mesh.media.hdr_metadata import MAX_NITS, MasteringDisplay
 from mesh.media.output_spaces import OutputSpace
 from mesh.media.video_tags import VideoTags
 from mesh.model.bounds import AtMost, Range
@@ -61,6 +61,10 @@ class MovieSettings:
     """None gives BT.709, as every release does."""
     tags: VideoTags | None = added(None, Feature.COLOR)
     """For a renderer's own movie, they replace `colorspace`. The frames' values are then stored without a conversion."""
+    white_nits: Annotated[int, Range(0, MAX_NITS)] = added(0, Feature.COLOR)
+    """If it is set, such a movie is HDR and has its white at this light, and not at the 203 nits of its frames."""
+    mastering: MasteringDisplay | None = added(None, Feature.COLOR)
+    """That of such a movie. Other movies have that of their source's view."""
     bits: Annotated[int, Range(0, 16)] = added(0, Feature.COLOR)
     """The bits a channel of a `deep` movie, if the codec offers them. 0 selects its usual depth."""
 
@@ -91,6 +95,10 @@ class MovieSettings:
         if self.codec in (VideoCodec.PRORES, VideoCodec.PRORES_4444, VideoCodec.DNXHR):
             return False
         return (self.codec, self.container) != (VideoCodec.MPEG4, Container.QUICKTIME)
+
+    def in_bt709(self) -> MovieSettings:
+        """Return a renderer's own settings without what it has chosen for its display."""
+        return replace(self, tags=None, bits=0, white_nits=0, mastering=None)
 
     def at_rate(self, rate: Fraction) -> MovieSettings:
         return replace(self, rate_numerator=rate.numerator, rate_denominator=rate.denominator)

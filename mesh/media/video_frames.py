@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 from dataclasses import replace
 from functools import cache
 from typing import Any
@@ -17,7 +18,7 @@ from mesh.media.color_spaces import HDR, SRGB
 from mesh.media.conversion import SourceImage
 from mesh.media.encoder_options import keeps_alpha, pixel_format
 from mesh.media.errors import MixedColorSpaces, TooFewBits
-from mesh.media.hdr_metadata import LightLevels
+from mesh.media.hdr_metadata import HDR_WHITE_NITS, LightLevels
 from mesh.media.light import from_light, holding_space, light_levels
 from mesh.media.output_spaces import OutputSpace
 from mesh.media.segment_colors import SegmentColors
@@ -60,6 +61,9 @@ class FrameConverter:
 
     def _shown(self, image: SourceImage) -> NDArray[Any]:
         settings = self._settings
+        if settings.tags and settings.white_nits and (space := _hdr_space(settings.tags)):
+            darker = ViewTransform(exposure=math.log2(settings.white_nits / HDR_WHITE_NITS))
+            return replace(image, view=darker).shown(keep_alpha=keeps_alpha(settings), space=space)
         if settings.tags:  # the renderer has made these values for the display that the tags name
             image = replace(image, color=SRGB, view=ViewTransform())
         elif settings.colorspace is OutputSpace.SOURCE and image.own_space is not self._space:
@@ -137,7 +141,10 @@ def _ycbcr(shown: NDArray[Any], bits: int, tags: VideoTags) -> list[NDArray[Any]
 @cache
 def _reference_white(tags: VideoTags) -> float:
     """Return the value for white text. The highest one of HDR would dazzle, and would become the movie's MaxCLL."""
+    space = _hdr_space(tags)
+    return float(from_light(np.ones((1, 1, 3), np.float32), space).max()) if space else 1.0
+
+
+def _hdr_space(tags: VideoTags) -> OutputSpace | None:
     color = color_spaces.from_codes(tags.primaries, tags.transfer)
-    if color is None or color not in HDR:
-        return 1.0
-    return float(from_light(np.ones((1, 1, 3), np.float32), holding_space(color)).max())
+    return holding_space(color) if color in HDR else None

@@ -9,6 +9,7 @@ from fractions import Fraction
 import numpy as np
 import pytest
 from PIL import Image
+from pymediainfo import MediaInfo
 
 from mesh.api.bodies.movies import MovieRequest
 from mesh.api.bodies.web import WebLinkRequest, WebRole
@@ -16,6 +17,8 @@ from mesh.engines.registry import TEST_ENGINES
 from mesh.errors import MeshError
 from mesh.packages.settings import DcpSettings, ImfSettings
 from tests.journeys.computers import computers
+from tests.support import wide_charts
+from tests.support.charts import write_image
 from tests.support.packages import Packager
 from tests.support.real_nodes import is_done, wait_for
 from tests.system.movies import Decoded, card, number_on, patch_error, write_click
@@ -185,3 +188,27 @@ def test_a_folder_keeps_its_order_colours_and_click_although_a_node_dies(studio)
     (desk.folder / "plates/a.9960.png").unlink()
     refused = desk.types("mesh encode plates -o gap.mp4 --fps 24")
     assert (refused.code, "frame 9960 is missing" in refused.text) == (2, True)
+
+
+def test_hdr_frames_give_a_review_movie_with_one_note_and_an_hdr_movie_with_its_light_levels(studio):
+    desk, _ = studio
+    tags, grey = wide_charts.DISPLAYS["pq"].tags, np.ones((HEIGHT, WIDTH, 3))
+    for frame in range(1, 27):  # the second segment has the brightest frame
+        pixels = grey * wide_charts.pq(600 if frame == 26 else 100)
+        pixels[0, 0] = wide_charts.pq(900 if frame == 3 else 0)
+        write_image(desk.folder / f"hdr/hdr.{frame:04}.png", pixels, tags=tags)
+
+    refused = desk.types("mesh encode hdr -o hdr.mp4 --fps 24 --preset review --colorspace source")
+    review = desk.types("mesh encode hdr -o hdr-review.mp4 --fps 24 --frames 25-26")
+    desk.does("mesh encode hdr -o hdr.mp4 --fps 24 --preset h265 --colorspace source")
+
+    assert "--preset h265" in refused.text
+    assert review.text.count("tone-mapped") == 1
+    assert [round(frame.mean() / 255, 1) for frame in decoded(desk.folder / "hdr-review.mp4")] == [0.7, 1]
+    info = MediaInfo.parse(desk.folder / "hdr.mp4").video_tracks[0]
+    levels = info.maximum_content_light_level, info.maximum_frameaverage_light_level
+    assert (info.transfer_characteristics, *(str(level).split()[0] for level in levels)) == (
+        "PQ",
+        "900",
+        "600",
+    )

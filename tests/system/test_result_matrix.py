@@ -29,9 +29,11 @@ from mesh.media.settings import MovieSettings, ViewTransform, settings_for
 from mesh.media.video_tags import VideoTags
 from mesh.model.look import OcioView
 from tests.support import charts
-from tests.support.charts import WIDE_LIGHT, enlarged, held_by, values_in, write_image
+from tests.support.charts import write_image
 from tests.support.packages import ffmpeg
 from tests.support.soak import few
+from tests.support.wide_charts import DISPLAYS
+from tests.support.wide_charts import picture as enlarged
 from tests.system.test_source_matrix import PLAIN, RATE, by_ffmpeg, movie_frame
 
 pytestmark = pytest.mark.needs("ffmpeg", "ffprobe")
@@ -48,6 +50,25 @@ RESULTS = {  # The codes of a PNG, and the primaries, transfer function and matr
 }
 DISPLAY = MasteringDisplay(MASTERING_GAMUTS["p3"], 10_000_000, 1)
 ACES = "ocio://studio-config-v4.0.0_aces-v2.0_ocio-v2.5"
+
+
+WIDE_LIGHT = np.array(
+    [
+        [(0.6, 0.05, 0.05), (-0.12, 0.62, 0.0), (0.9, -0.05, 0.02), (0.5, 0.3, 0.2)],
+        [(0.18, 0.18, 0.18), (1, 1, 1), (4, 4, 4), (0, 0, 0)],
+    ]
+)
+"""Linear Rec.709 in which 1 is 203 nits. Its green needs P3, its second red BT.2020, and its brightest grey HDR."""
+TO_XYZ = DISPLAYS["rec709"].xyz(np.eye(3))
+
+
+def values_in(space, light):
+    return DISPLAYS[space].values(light @ TO_XYZ)
+
+
+def held_by(space, light):
+    """Return the light that is left when a display has clipped it."""
+    return DISPLAYS[space].xyz(values_in(space, light)) @ np.linalg.inv(TO_XYZ)
 
 
 def chart_in(space, light=WIDE_LIGHT):
@@ -115,7 +136,7 @@ def expected(light, source, result):
     if OutputSpace(source).is_hdr and not OutputSpace(result).is_hdr:
         xyz = values_in("pq", light).astype(np.float32)
         aces_views(result != "rec709").applyRGB(xyz)
-        light = xyz @ np.linalg.inv(charts._to_xyz(charts.REC709, charts.D65)).T
+        light = xyz @ np.linalg.inv(TO_XYZ)
     if (source, result) == ("rec2020", "rec709"):  # video keeps its gamma of 2.4
         return light.clip(0, 1) ** (1 / 2.4)
     return values_in(result, light).clip(0, 1)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.description import NO_OVERRIDES, SourceOverrides
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.subtitles.request import NO_SUBTITLES, SubtitleRequest
 from mesh.model.ids import JobId
 from mesh.model.look import Look
@@ -35,6 +36,8 @@ class MovieRequest:
     """The frame at which the sound starts."""
     timed_text: SubtitleRequest = NO_SUBTITLES
     """Subtitles and captions. The ID of an upload takes the place of each path, and it is deleted like that of the sound."""
+    colorspace: OutputSpace | None = None
+    """As for `mesh encode --colorspace`. The default is BT.709, to which HDR is tone-mapped."""
 
 
 @dataclass(frozen=True, slots=True)

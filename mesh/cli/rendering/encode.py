@@ -34,6 +34,7 @@ from mesh.jobs.shots.movie_source import named_source
 from mesh.jobs.spec.job_spec import SHARED
 from mesh.jobs.spec.parts import check_look, look_of
 from mesh.media.codecs import HOW_TO_INSTALL, Container, codec_version
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.sound.plans import movie_sound
 from mesh.model.frames import parse_frames
 from mesh.model.look import Look
@@ -108,6 +109,7 @@ def encode(
       mesh encode still-life -o shot.mp4
       mesh encode film.toml -o film.mp4
       mesh encode renders -o shot.mov --fps 23.976 --preset prores4444 --sound mix.wav
+      mesh encode hdr-frames -o shot.mp4 --colorspace pq
       mesh encode film-dcp -o review.mp4
     """
     look = look_of(typed_spec())
@@ -128,8 +130,8 @@ def encode(
         wish = checked_movie(images, wish)
     elif os.path.dirname(source) and not (is_film or os.path.exists(source)):  # a job's name has no slash
         raise NoMovieFrames(name=source, reason="there is no such folder. Check the path")
-    else:
-        check_colorspace(wish.overrides, look)
+    if images is None or (look.ocio and wish.colorspace):
+        check_colorspace(wish.overrides, look, wish.colorspace)
     with farm_node(() if images or is_film else (source,)) as (client, temporary):
         least_code = ExitCode.DONE
         if images:
@@ -148,7 +150,10 @@ def encode(
             text = f"{source} has only {len(found.frames)} of the {asked} frames that --frames names"
             click.echo(f"Warning: {text}, so the movie is shorter.", err=True)
         report_source(found, [*filter(None, [wish.sound_plan]), wish.subtitle_plan])
-        if found.job and found.has_look and given["view"] is None and look.ocio is None:
+        for note in wish.color_notes(found):
+            click.echo(f"Note: {note}.", err=True)
+        is_viewless = found.job and found.has_look and given["view"] is None and look.ocio is None
+        if is_viewless and found.own_space in (None, OutputSpace.REC709):
             click.echo(_NO_VIEW, err=True)
         with storing_progress() as progress:
             jobs = submit_movie(client, found, wish, progress)

@@ -41,7 +41,10 @@ def report_source(source: FrameSource, tracks: Sequence[SoundPlan | SoundSource 
     phrases = [" and ".join(map(str, source.descriptions[:_MAX_DESCRIPTIONS])) or _unread(source)]
     if source.pattern:
         phrases[0] = f"{source.pattern}, {phrases[0]}"
-    if takes_look(source):
+    own = source.own_space
+    if takes_look(source) and own and own.is_hdr and not source.has_chosen_view:
+        phrases += [f"exposure {source.view.exposure:+g}"] * bool(source.view.exposure)
+    elif takes_look(source):
         view = source.view
         name = f"{view.ocio.view or 'default'} of OpenColorIO" if view.ocio else view.view
         phrases.append(f"view {name}" + f", exposure {view.exposure:+g}" * bool(view.exposure))

@@ -142,6 +142,8 @@ class Blender(Engine[Options]):
         chosen = super().result_options(
             replace(options, reuse=None, play_simulations=False, no_persistent_data=False, no_split=False)
         )
+        if options.frame_display:
+            chosen = {**chosen, "the display of the movie's frames": options.frame_display}
         if cuts := describe_cuts(options):
             return {**chosen, "the camera at a cut": cuts}
         return chosen

@@ -4,13 +4,14 @@ from __future__ import annotations
 
 import io
 import struct
+from dataclasses import replace
 from typing import Any
 
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.earlier_faults import FaultCondition
 from mesh.lazy.dataclasses import dataclass
 from mesh.media import color_spaces
-from mesh.media.hdr_metadata import MasteringDisplay
+from mesh.media.hdr_metadata import HDR_WHITE_NITS, LUMINANCE_STEPS, MAX_NITS, MasteringDisplay
 from mesh.media.quicktime import boxes
 from mesh.media.video_tags import BT709_TAGS, MATRICES, VideoTags
 
@@ -18,7 +19,8 @@ LINEAR_FILES = (".exr", ".hdr", ".dpx")
 """Blender writes these without the view transform."""
 _MAX_PROBE_BYTES = 1 << 20
 _SRGB_CODES = (1, 13)
-_ICC_SIGNATURE = b"acsp"
+_ICC_SIGNATURE, _PNG_SIGNATURE = b"acsp", b"\x89PNG"
+_MOVIE_WHITE_NITS = 100
 _SAMPLE_ENTRY = (b"moov", b"trak", b"mdia", b"minf", b"stbl", b"stsd", None)
 _GAMMA_26_P3 = (12, 17)
 
@@ -32,7 +34,20 @@ class SceneDisplay:
     tags: VideoTags | None = BT709_TAGS
     """Those of Blender's own movie, or None if they could not be found out."""
     mastering: MasteringDisplay | None = None
+    """That of Blender's own movie."""
     has_tagged_frames: bool = True
+    movie_white: int = 0
+    """As `MovieSettings.white_nits`."""
+    frame_display: str = ""
+    """As in `Options`."""
+
+    @property
+    def frame_mastering(self) -> MasteringDisplay | None:
+        """The display that holds the frames, which may be brighter than the movie. HLG always has the same peak."""
+        if self.mastering is None or not self.movie_white or self.space == "hlg":
+            return self.mastering
+        peak = self.mastering.max_luminance * HDR_WHITE_NITS // self.movie_white
+        return replace(self.mastering, max_luminance=min(peak, MAX_NITS * LUMINANCE_STEPS))
 
     def earlier_faults(self, *, has_movie: bool) -> dict[str, str]:
         """Return `Plan.earlier_faults`."""
@@ -48,27 +63,60 @@ class SceneDisplay:
         return faults
 
 
-def scene_display(blender: Program, facts: Any) -> SceneDisplay:
+SRGB_DISPLAY = SceneDisplay()
+
+
+def scene_display(blender: Program, facts: Any, *, is_for_movie: bool) -> SceneDisplay:
     """`blender` has just inspected the scene and found `facts`. A failure here does not keep the frames from rendering."""
     if not facts["view"].get("tags_files"):
-        return SceneDisplay()
+        return SRGB_DISPLAY
     scene, frame = facts["view"]["scene"], facts["pictures"][0]
     codes = None
     try:
         codes = _png_codes(_probe(blender, "probe_png", scene))
         if codes in (None, _SRGB_CODES):
-            return SceneDisplay()
+            return SRGB_DISPLAY
         is_tagged = frame.endswith(".png") or (
             not frame.endswith(LINEAR_FILES) and _ICC_SIGNATURE in _probe(blender, "probe_frame", scene)
         )
         movie = _probe(blender, "probe_movie", scene)
-        return SceneDisplay(_space_name(codes), _movie_tags(movie), _mastering(movie), is_tagged)
-    except (BlenderDied, BlenderFailed, OSError, struct.error):
+        display = SceneDisplay(_space_name(codes), _movie_tags(movie), _mastering(movie), is_tagged)
+        if display.tags and display.tags.is_hdr and _has_darker_movies(blender, scene):
+            display = replace(display, movie_white=_MOVIE_WHITE_NITS)
+        # In HLG, the brighter images lose the top stop of the movie. PQ has room for it.
+        if (
+            is_for_movie
+            and display.movie_white
+            and display.space == "hlg"
+            and (pq := _pq_display(blender, scene))
+        ):
+            display = replace(display, space="pq", frame_display=pq)
+        return display
+    except (BlenderDied, BlenderFailed, OSError, ValueError, struct.error):
         return SceneDisplay(_space_name(codes), None, None, frame.endswith(".png"))
 
 
-def _probe(blender: Program, function: str, scene: str) -> bytes:
-    blender.ask(function, scene=scene, path=str(blender.work / function))
+def _has_darker_movies(blender: Program, scene: str) -> bool:
+    """Blender puts white at 203 nits in HDR images and at 100 in movies, except for views such as Raw."""
+    from PIL import Image
+
+    files = (_probe(blender, "probe_grey", scene, as_movie=as_movie) for as_movie in (False, True))
+    in_image, in_movie = (
+        Image.open(io.BytesIO(file[file.index(_PNG_SIGNATURE) :]), formats=["PNG"]).convert("L").tobytes()[0]
+        for file in files
+    )
+    return in_image - in_movie > 1
+
+
+def _pq_display(blender: Program, scene: str) -> str:
+    for display in blender.ask("equivalent_displays", scene=scene):
+        if _space_name(_png_codes(_probe(blender, "probe_png", scene, display=display))) == "pq":
+            return str(display)
+    return ""
+
+
+def _probe(blender: Program, function: str, scene: str, **arguments: object) -> bytes:
+    blender.ask(function, scene=scene, path=str(blender.work / function), **arguments)
     with blender.written(function) as file:
         return file.read(_MAX_PROBE_BYTES)
 

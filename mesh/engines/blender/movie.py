@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.config.volumes import foreign_prefixes
+from mesh.engines.blender.displays import SRGB_DISPLAY, SceneDisplay
 from mesh.engines.blender.program import BlenderFailed
 from mesh.engines.blender.scanning import Scanner
 from mesh.engines.blender.settings import Options
@@ -18,7 +19,7 @@ from mesh.engines.scene_movie import SceneMovie
 from mesh.errors import MeshError
 from mesh.media.codecs import AUDIO_CODECS, ENCODERS, AudioCodec, Container, VideoCodec
 from mesh.media.settings import EncoderSpeed, MovieSettings, exact_rate
-from mesh.media.video_tags import BT709_TAGS, VideoTags
+from mesh.media.video_tags import BT709_TAGS
 from mesh.scenes.pack import listed
 
 _CONTAINERS = {
@@ -48,7 +49,7 @@ class ObsoleteMovie(MeshError):
 
 class UnknownMovieColors(MeshError):
     """The farm could not find out how Blender tags a movie for this scene's display. In Blender, choose another display under
-    Render > Color Management, or {@movie:name a movie with --movie}."""
+    Render > Color Management, or name a movie with --movie."""
 
 
 class MissingSounds(MeshError):
@@ -64,14 +65,12 @@ def scene_movie(
     wish: Wish[Options],
     frames: Sequence[int],
     folder: Path,
-    tags: VideoTags | None = BT709_TAGS,
+    display: SceneDisplay = SRGB_DISPLAY,
 ) -> SceneMovie | None:
     """Return the movie that the scene's output asks for, if any. Blender mixes its sound into `folder`.
 
-    `tags` are those of `SceneDisplay`.
+    Raises UnknownMovieColors.
     """
-    if tags is None:
-        raise UnknownMovieColors
     first, last = min(frames), max(frames)
     with scanner.start("movie") as blender:
         wishes, mapped = wish.options.wishes(wish.size), foreign_prefixes(wish.volumes)
@@ -81,14 +80,14 @@ def scene_movie(
         if facts is None:
             return None
         settings, prefix = (
-            _for_display(movie_settings(facts), tags, facts["bits"]),
+            _for_display(movie_settings(facts), display, facts["bits"]),
             wish.options.file_output_folder,
         )
         output, *others = (
             path.with_name(f"{prefix}-{path.name}") if prefix else path for path in map(Path, facts["paths"])
         )
         movie = partial(SceneMovie, output, settings, other_outputs=tuple(others))
-        notes = tuple(_differences(settings, tags, facts["bits"]))
+        notes = tuple(_differences(settings, display, facts["bits"]))
         if facts["audio_codec"] == "NONE" or not facts["has_sound"]:
             return movie(None, notes)
         if first < 0 or len(frames) != last - first + 1:
@@ -109,25 +108,39 @@ def scene_movie(
     return movie(sound, notes, tuple(facts["sounds"]))
 
 
-def _for_display(settings: MovieSettings, tags: VideoTags, bits: int) -> MovieSettings:
+def _for_display(settings: MovieSettings, display: SceneDisplay, bits: int) -> MovieSettings:
     """A movie for an sRGB display keeps the settings that every release understands."""
+    if (tags := display.tags) is None:
+        raise UnknownMovieColors
     if tags == BT709_TAGS:
         return settings
-    stored = replace(tags, is_full_range=tags.is_full_range and settings.records_range)
-    return replace(settings, tags=stored, bits=bits if bits in ENCODERS[settings.codec].depths else 0)
+    return replace(
+        settings,
+        tags=replace(tags, is_full_range=tags.is_full_range and settings.records_range),
+        bits=bits if bits in ENCODERS[settings.codec].depths else 0,
+        white_nits=display.movie_white,
+        mastering=display.mastering,
+    )
 
 
-def _differences(settings: MovieSettings, tags: VideoTags, bits: int) -> Iterator[str]:
+def _differences(settings: MovieSettings, display: SceneDisplay, bits: int) -> Iterator[str]:
     """Yield a note for each way in which the picture is stored otherwise than in Blender's movie."""
     title = ENCODERS[settings.codec].title
     if settings.deep and settings.codec is VideoCodec.VP9:
         yield "the movie has 8 bits a channel, the most for VP9 on the farm"
     elif bits == 12 and not settings.bits and settings.codec in (VideoCodec.H265, VideoCodec.AV1):
         yield f"the movie has 10 bits a channel, because the farm has no 12-bit {title} for this display"
-    if settings.tags and settings.tags != tags:
+    if settings.tags and settings.tags != display.tags:
         yield (
             f"the movie has the narrow range, because {title} cannot state another one here. "
             "Blender writes the full range, which players then show with too much contrast"
+        )
+    if display.frame_display:
+        yield f"the frames are written for {display.frame_display}, because Blender's HLG images clip the movie's highlights"
+    elif display.movie_white and display.space == "hlg":
+        yield (
+            "the movie's highlights are clipped at about 500 nits, as in Blender's HLG images. To keep them, use "
+            "a PQ display, or a gamma of 1 and no File Output nodes"
         )
 
 

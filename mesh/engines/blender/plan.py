@@ -132,7 +132,8 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         options = replace(options, keeps_unkeyed=facts["has_unkeyed"])
     name = default_job_name(scene.stem, options.scene, facts["scenes"]) if wish.name_after_scene else ""
     carried_notes: list[str] = []
-    faults = earlier_faults(repairs)
+    faults = earlier_faults(repairs) | facts["display"].earlier_faults(has_movie=bool(facts["movie"]))
+    options = replace(options, frame_display=facts["display"].frame_display)
     if "carried" in facts:  # a live view and a bake render no animation
         options, carried_notes = plan_carried_state(
             facts["carried"], inspection.printed, options, frames, facts["frame"]
@@ -210,9 +211,7 @@ def plan(wish: Wish[Options]) -> Plan[Options]:
         implied_options=_implied_options(facts),
         still_notes=tuple(carried_notes) if len(frames) == 1 else (),
         movie=MovieExport(
-            partial(scene_movie, scanner, wish, frames, tags=facts["display"].tags)
-            if facts["movie"]
-            else None,
+            partial(scene_movie, scanner, wish, frames, display=facts["display"]) if facts["movie"] else None,
             manual_note,
             partial(movie_note, numbers=(min(frames), max(frames)), facts=facts),
         ),
@@ -354,7 +353,9 @@ def _look(blender: Program, scanner: Scanner, wish: Wish[Options], project: Path
     if not may_read_anything(facts, wish.options):
         leave_out_unread(blender, facts, wish, project)
     # These come last, because planning continues even if they crash Blender.
-    facts["display"] = scene_display(blender, facts)
+    facts["display"] = scene_display(
+        blender, facts, is_for_movie=bool(facts["movie"]) and not (wish.live or wish.progressive)
+    )
     facts["generated"] = playback_files(
         blender, facts, facts["display"], is_trusted=not scanner.addons and scanner.reads is None
     )

@@ -29,7 +29,8 @@ def job_playback(options: Options, read: Callable[[str], bytes | None]) -> Playb
     """Jobs of release 0.1.0 record nothing, so they get our nearest view to their option or to Blender's default."""
     default = View.AGX if options.saved_by >= _AGX_SINCE else View.FILMIC
     view = next((one for one in View if one.value == options.view.lower()), default)
-    return stored_playback(read) or Playback(view=ViewTransform(view, options.exposure or 0.0))
+    stored = stored_playback(read) or Playback(view=ViewTransform(view, options.exposure or 0.0))
+    return replace(stored, knows_display=True)
 
 
 def playback_files(
@@ -48,7 +49,7 @@ def playback_files(
             space = "" if facts.get("sampling") else facts["view"].get("file_space", "")
             files[VIEW_TABLE] = _view_table(blender, facts["view"], space, may_keep=is_trusted)
             view = replace(view, table=VIEW_TABLE)
-    view = replace(view, display_space=display.space, mastering=display.mastering)
+    view = replace(view, display_space=display.space, mastering=display.frame_mastering)
     (width, height), aspect = facts["file_size"], facts["pixel_aspect"]
     size = None if facts["file_size"] == facts["size"] else (width, height)
     playback = Playback(

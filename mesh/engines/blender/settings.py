@@ -280,6 +280,8 @@ class Options:
         "The frames keep their format.",
         feature=Feature.COLOR,
     )
+    frame_display: Annotated[str, AtMost(200)] = added("", Feature.COLOR)
+    """The display for which the frames of the scene's movie are written, if its own would clip them (`displays.py`)."""
 
     def in_folder(self, name: str) -> str:
         """Return the name that a file of a frame gets, as in `File.name`."""
@@ -310,6 +312,7 @@ class Options:
             "size": size,
             "passes": self.passes,
             "keep_passes": self.keep_passes,
+            "frame_display": self.frame_display,
             "view": self.view,
             "look": self.look,
             "exposure": self.exposure,

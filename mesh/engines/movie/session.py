@@ -69,7 +69,7 @@ class MovieSession(Session):
         colors = SegmentColors.merged([_colors_of(segment) for segment in inputs])
         if colors.reduced and not options.knows_colors:
             control.warn(reduction_note(colors.reduced))
-        mastering = options.view.mastering if colors.tags.is_hdr else None
+        mastering = options.mastering if colors.tags.is_hdr else None
         join(
             _deleted_after_use(one.file(self._name) for one in inputs),
             options.count,

@@ -18,6 +18,7 @@ from mesh.engines.protocol import (
     read_message,
 )
 from mesh.errors import ExitCode, MeshError
+from mesh.media.output_spaces import OutputSpace
 from mesh.model.look import Look
 from mesh.model.unfinished import unfinished
 from mesh.system import files, processes
@@ -96,9 +97,9 @@ class WriterClient:
         in the rendered data, and WriterDied if the process has exited."""
         return self._ask(request, f"frame {request.frame}")
 
-    def check(self, look: Look, colorspace: str = "") -> None:
+    def check(self, look: Look, colorspace: str = "", result: OutputSpace | None = None) -> None:
         """Raise WriterRefused if frames cannot be written with this look."""
-        self._ask(CheckLook(look, colorspace), "nothing yet")
+        self._ask(CheckLook(look, colorspace, result), "nothing yet")
 
     def preview(self, request: MakePreview) -> Written:
         return self._ask(request, Path(request.target).name)

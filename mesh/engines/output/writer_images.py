@@ -32,10 +32,11 @@ def answer(request: WriteFrame | MakePreview | CheckLook) -> Written | WriteFail
         case CheckLook():
             if request.look.ocio is not None:
                 ocio.checked(request.look.ocio)
-            if request.colorspace:
+            if request.colorspace or request.result:
                 from mesh.media.conversion import checked_view
 
-                checked_view(ViewTransform(ocio=request.look.ocio), color_spaces.named(request.colorspace))
+                color = color_spaces.named(request.colorspace or "linear")
+                checked_view(ViewTransform(ocio=request.look.ocio), color, request.result)
             return Written(())
 
 

@@ -34,7 +34,7 @@ from mesh.jobs.spec.parts import overrides_of, subtitles_of
 from mesh.jobs.submission import Prepared, find_build
 from mesh.media.codecs import codec_version
 from mesh.media.description import NO_OVERRIDES
-from mesh.media.settings import parse_rate
+from mesh.media.settings import ViewTransform, parse_rate
 from mesh.media.sound.plans import movie_sound
 from mesh.media.subtitles.request import NO_SUBTITLES, SubtitleUse
 from mesh.model.look import Look
@@ -60,6 +60,7 @@ def movie_wish(spec: JobSpec, output: Path, look: Look) -> MovieWish:
         look=look,
         overrides=overrides_of(spec),
         timed_text=subtitles_of(spec),
+        colorspace=spec.colorspace,
     )
 
 
@@ -72,7 +73,7 @@ def _track_notes(wish: MovieWish) -> Iterator[str]:
 def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Path]) -> PlannedJob:
     """Return the job with its movie, if it has one, and with the notes about that. Raises every validation error."""
     spec, prepared = job.spec, job.scene.prepared
-    check_colorspace(overrides_of(spec), job.scene.look)
+    check_colorspace(overrides_of(spec), job.scene.look, spec.colorspace)
     if spec.movie is not None:
         job = _named_movie(job, spec.movie, caller)
     elif spec.preset or spec.burn_in or (not spec.has_package and (spec.fps or spec.sound)):
@@ -82,6 +83,12 @@ def plan_movie(job: PlannedJob, caller: Caller, scratch_folder: Callable[[], Pat
     elif not spec.has_package and (spec.stems or spec.channel_order or spec.sound_start is not None):
         raise BadSpec(
             reason=marked("--stem, --channel-order and --sound-start need --movie, --dcp or --imf.")
+        )
+    elif not spec.has_package and spec.colorspace:
+        raise BadSpec(
+            reason=marked(
+                "{@colors-need-movie:--colorspace needs --movie, --dcp or --imf}. A scene's own movie follows its display."
+            )
         )
     elif not spec.has_package and subtitles_of(spec):
         raise BadSpec(reason=marked("Subtitles and captions need {@movie:--movie, --dcp or --imf}."))
@@ -129,7 +136,13 @@ def _with_frame_names(job: PlannedJob, export: MovieExport) -> PlannedJob:
 
 def planned_source(job: PlannedJob, prepared: Prepared) -> FrameSource:
     """Describe the frames that the job is going to render."""
-    return FrameSource(job.name, job.frames, prepared.plan.picture).played(_playback(prepared))
+    playback = _playback(prepared)
+    source = FrameSource(job.name, job.frames, prepared.plan.picture, view=playback.view)
+    return replace(source, knows_display=playback.knows_display).played(playback)
+
+
+def _scene_view(source: FrameSource) -> ViewTransform | None:
+    return source.view if source.knows_display else None
 
 
 def shown_as(job: PlannedJob, prepared: Prepared) -> ShownAs:
@@ -178,9 +191,11 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
             if scene.engine.knows_frames or scene.engine.reads_frames(scene.wish.wish)
             else scene.engine.playback(scene.wish.wish.options, lambda _name: None).rate
         )
-        source = FrameSource(job.name, job.frames, Picture(*(job.spec.resolution or _ANY_SIZE)), rate)
+        picture = Picture(*(job.spec.resolution or _ANY_SIZE), files=("*.png",) * scene.engine.writes_files)
+        source = FrameSource(job.name, job.frames, picture, rate)
     else:
         source = planned_source(job, prepared)
+        wish = replace(wish, scene_view=_scene_view(source))
     try:
         if (
             prepared is None
@@ -200,7 +215,7 @@ def _named_movie(job: PlannedJob, output: str, caller: Caller) -> PlannedJob:
                 "{error} The frames are rendered all the same, and `mesh encode` can use them.", error=error
             ),
         )
-    job = _noted(replace(job, movies=(wish,)), *_track_notes(wish))
+    job = _noted(replace(job, movies=(wish,)), *_track_notes(wish), *wish.color_notes(source))
     if prepared and prepared.plan.movie and prepared.plan.movie.movie and wish.sound is None:
         remedy = marked("Add --sound, or leave out --movie to get the scene's sound")
         job = _noted(job, f"{output} replaces the scene's own movie, and has no sound. " + remedy)
@@ -234,6 +249,8 @@ def _scene_movie(
         folder = parse_output(destination.output, job.name, (), len(job.frames), job.scene.files).folder
         overwrite = destination.overwrite
     source, wishes = planned_source(job, prepared), []
+    # An override says that the frames are not what the scene's display has made of them.
+    settings = movie.settings.in_bt709() if job.spec.source_colorspace else movie.settings
     for output, frame_file in zip(
         (movie.output, *movie.other_outputs), ("", *plan.picture.files[1:]), strict=False
     ):
@@ -243,7 +260,8 @@ def _scene_movie(
             overwrite=overwrite,
             update=job.spec.update,
             deliver=job.is_written,
-            settings=movie.settings,
+            settings=settings,
+            scene_view=_scene_view(source),
             overrides=overrides_of(job.spec),
             frame_file=frame_file,
             is_sound_fitted=True,

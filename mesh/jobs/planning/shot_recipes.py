@@ -20,6 +20,7 @@ from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.engines.support.folders import walk_files
 from mesh.errors import MeshError
+from mesh.jobs.kinds.movie.colors import names_hdr
 from mesh.jobs.planning.movies import shown_as
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.freshness import changed_inputs
@@ -29,6 +30,7 @@ from mesh.jobs.results.resaves import Resaves
 from mesh.jobs.results.shots import path_from_output
 from mesh.jobs.spec.job_spec import SHARED, JobSpec, is_built_in_config
 from mesh.jobs.spec.options import FIELDS
+from mesh.jobs.spec.parts import overrides_of
 from mesh.model.frames import format_frames
 from mesh.model.litter import has_litter
 from mesh.model.progressive import Progressive
@@ -137,7 +139,25 @@ def part_recipe(job: PlannedJob, output: Path, records: Records) -> JobRecipe:
         named += [(f"--{flag} {os.path.basename(file)}", file) for file in files if is_path]
         options[flag] = [*options.get(flag, ()), count if is_path else text]
     path = real_file(output.absolute())
-    return JobRecipe(os.path.basename(path), options, records.inputs(named), os.path.dirname(path))
+    fault = "" if is_package else _movie_fault(job)
+    return JobRecipe(
+        os.path.basename(path),
+        options,
+        records.inputs(named),
+        os.path.dirname(path),
+        earlier_faults={FaultCondition.ALWAYS: fault} if fault else None,
+    )
+
+
+def _movie_fault(job: PlannedJob) -> str:
+    """Why the releases up to 0.5.0 have given this job's movies wrong colours, or an empty string."""
+    scene, spec = job.scene, job.spec
+    if spec.source_colorspace:
+        return "an earlier release has clipped its HDR frames" if names_hdr(overrides_of(spec)) else ""
+    faults = (
+        scene.prepared.plan.earlier_faults if scene.prepared else scene.known and scene.known.earlier_faults
+    )
+    return (faults or {}).get(FaultCondition.UNTAGGED_DISPLAY if spec.movie else FaultCondition.OWN_MOVIE, "")
 
 
 def _movie_options(spec: JobSpec) -> Iterator[tuple[str, str, bool]]:

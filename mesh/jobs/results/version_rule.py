@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import defaultdict
 from collections.abc import Hashable, Mapping
 
-from mesh.engines.earlier_faults import FaultCondition
+from mesh.engines.earlier_faults import OF_PARTS, FaultCondition
 from mesh.engines.file_map import is_generated
 from mesh.jobs.results.recipes import Input, JobRecipe, Records
 
@@ -88,6 +88,7 @@ def earlier_fault(old: JobRecipe, new: JobRecipe) -> str:
     applies: dict[str, bool] = {
         FaultCondition.OTHER_SYSTEM: False,  # on a farm with other systems, `shot_recipe` has made it ALWAYS
         FaultCondition.RESAVED: bool(old.resaved),
+        **dict.fromkeys(OF_PARTS, False),  # `part_recipe` makes them ALWAYS for the parts that they affect
     }
     faults = (new.earlier_faults or {}).items()
     return next((reason for condition, reason in faults if applies.get(condition, True)), "")

@@ -30,7 +30,7 @@ def joined_shots(
     """
     if not shots:
         raise NoMovieFrames(name=name, reason="it has no shots")
-    if any(shot.descriptions for shot in shots):
+    if any(shot.descriptions for shot in shots) or _differ_only_in_display(shots):
         shots = [shot if shot.descriptions else _without_view(shot, overrides) for shot in shots]
     first = shots[0]
     for shot in shots:
@@ -63,6 +63,12 @@ def joined_shots(
         whole=(1, len(files)),
         warnings=tuple(dict.fromkeys(warnings)),
     )
+
+
+def _differ_only_in_display(shots: Sequence[FrameSource]) -> bool:
+    """PNG frames state their colours themselves, so shots for different displays can be joined."""
+    is_tagged = all(shot.picture.files == ("*.png",) and not shot.view.table for shot in shots)
+    return is_tagged and len({shot.view for shot in shots}) > 1
 
 
 def _without_view(shot: FrameSource, overrides: SourceOverrides) -> FrameSource:

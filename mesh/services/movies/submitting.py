@@ -95,7 +95,11 @@ class MovieSubmitter:
         ]
         segments = (await service.submit(plan.encoding(build, (entry, *images, *tables)))).job
         movie = (await service.submit(plan.joining(build, (entry, *stored), segments))).job
-        for warning in (*source.warnings, *plan.wish.warnings):  # only those about the sound have paths
+        for warning in (
+            *source.warnings,
+            *plan.wish.warnings,
+            *plan.wish.color_notes(plan.source),
+        ):  # only those about the sound have paths
             text = without_folder(warning, str(sounds[0].parent)) if sounds else warning
             self._node.feed(ReportWarning(movie, text))
         return MovieJobs(segments, movie)
@@ -115,8 +119,9 @@ class MovieSubmitter:
             look=request.look,
             overrides=request.source,
             timed_text=request.timed_text,
+            colorspace=request.colorspace,
         )
-        check_colorspace(request.source, shared_look(request.look))
+        check_colorspace(request.source, shared_look(request.look), request.colorspace)
         frames = with_look(frames.overridden(request.source), shared_look(request.look))
         environment = node_environment(self._node.paths, self._node.config.engines)
         readers = partial(check_sound_in_child, environment), partial(read_subtitles_in_child, environment)

@@ -9,7 +9,7 @@ from typing import Any
 from tools.differential.shot import FILE, bpy, set_format
 
 _SIDE = 64
-_PATCHES = ((0.8, 0.05, 0.05), (0.02, 0.6, 0.1), (0.18, 0.18, 0.18), (6.0, 3.0, 1.0))
+_PATCHES = ((0.8, 0.05, 0.05), (0.02, 0.6, 0.1), (0.18, 0.18, 0.18), (9.0, 7.0, 5.0))
 """The light of the picture's quarters."""
 
 
@@ -35,7 +35,10 @@ def _values(settings: Any, name: str) -> tuple[str, ...]:
 def make(
     folder: str, display: str, view: str, movie: list[str], frames: str, is_override: bool
 ) -> dict[str, object]:
-    """Write Blender's own movie, and then the scene. If `frames` names a format, the scene has that instead of the movie."""
+    """Write Blender's own movie, and then the scene. If `frames` names a format, the scene has that instead of the movie.
+
+    Blender's own image of the last frame is then written too.
+    """
     bpy.ops.wm.read_factory_settings(use_empty=True)
     scene = bpy.context.scene
     _add_chart(scene)
@@ -51,6 +54,9 @@ def make(
     render.filepath = str(Path(folder, "reference", "chart_"))
     bpy.ops.render.render(animation=True)
     if frames:
+        set_format(output, "PNG")
+        output.color_depth = "16"
+        bpy.data.images["Render Result"].save_render(str(Path(folder, "frame.png")))
         set_format(output, frames)
         output.color_depth = "16"
     bpy.ops.wm.save_as_mainfile(filepath=str(Path(folder, FILE)))

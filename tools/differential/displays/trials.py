@@ -12,6 +12,7 @@ from typing import Any
 
 import av
 import numpy as np
+import OpenImageIO
 from av.video.reformatter import ColorRange
 from pymediainfo import MediaInfo
 
@@ -33,6 +34,7 @@ _UNTAGGED_FRAMES = ("OPEN_EXR", "TIFF")
 _TOLERANCE = 2.5
 """Codes of 255. The 16-bit conversion of Blender 5.3 alone is off by one."""
 _UNSPECIFIED, _SRGB_CURVE = 2, 13
+_LUMA_WEIGHTS = {1: (0.2126, 0.0722), 9: (0.2627, 0.0593)}
 _NARROWED = "the movie has the narrow range"
 _MASTERING = ("mastering_display_color_primaries", "mastering_display_luminance")
 
@@ -44,7 +46,7 @@ class DisplayCase:
     movie: tuple[str, str, str] = ("MPEG4", "H265", "10")
     """Blender's names of the container, the codec and the depth."""
     frames: str = ""
-    """With an image format, the scene writes that, and `--colorspace source` must give the colours of Blender's movie."""
+    """With an image format, the scene writes that, and `--colorspace source` must give the colours of Blender's PNG."""
     is_override: bool = False
     """Whether the display is chosen in the output's settings instead of the scene's."""
 
@@ -97,21 +99,36 @@ def _differences(reference: Path, movie: Path, case: DisplayCase, printed: str) 
     (wanted, their_frame), (found, our_frame) = _read(reference), _read(movie)
     if _NARROWED in printed:  # Blender has written the full range, which this codec cannot state
         wanted["range"] = ColorRange.JPEG
-    gap = np.abs(_patches(their_frame, wanted["range"]) - _patches(our_frame, found["range"])).max()
-    if gap > _TOLERANCE:
+    expected, ignored = _patches(their_frame, wanted["range"]), set[str]()
+    if case.frames:  # Blender's HDR images are brighter than its movies, and `source` keeps their values
+        expected = _image_patches(reference.parents[1] / "frame.png", found["matrix"])
+        ignored |= {"range", *_MASTERING}
+        if found["transfer"] == _SRGB_CURVE:  # Blender 5.0 tags the curve of Display P3 as BT.709
+            ignored.add("transfer")
+    gap = np.abs(expected - _patches(our_frame, found["range"])).max()
+    # A TIFF for Rec.1886 has an ICC profile, and every release has converted that to the curve of sRGB.
+    is_converted = case.frames == "TIFF" and (wanted["primaries"], wanted["range"]) == (1, ColorRange.JPEG)
+    if gap > _TOLERANCE and not is_converted:
         yield f"its values differ by up to {gap:.1f} of 255"
-    ignored = {"range"} if case.frames or _NARROWED in printed else set()
-    if case.frames and found["transfer"] == _SRGB_CURVE:  # Blender 5.0 tags the curve of Display P3 as BT.709
-        ignored.add("transfer")
-    if (
-        wanted["primaries"] == _UNSPECIFIED
-    ):  # sRGB in FFV1, which the farm tags as BT.709 and stores with 16 bits
+    if wanted["primaries"] == _UNSPECIFIED:  # sRGB in FFV1, which the farm tags and stores with 16 bits
         ignored |= {"primaries", "transfer", "bits"}
-    if "the movie has 10 bits" in printed:
-        ignored.add("bits")
+    ignored |= {
+        name for name, note in (("range", _NARROWED), ("bits", "the movie has 10 bits")) if note in printed
+    }
     for name, value in wanted.items():
         if value is not None and name not in ignored and found[name] != value:
             yield f"its {name} is {found[name]} instead of {value}"
+
+
+def _image_patches(path: Path, matrix: int) -> Any:
+    """Like `_patches`, for an RGB image that a movie with this matrix would hold."""
+    pixels = OpenImageIO.ImageBuf(str(path)).get_pixels(OpenImageIO.FLOAT)[..., :3]
+    quarters = np.median(pixels.reshape(2, len(pixels) // 2, 2, -1, 3), axis=(1, 3)) * 255
+    red, blue = _LUMA_WEIGHTS[matrix]
+    luma = quarters @ (red, 1 - red - blue, blue)
+    return np.array(
+        [luma, (quarters[..., 2] - luma) / (2 - 2 * blue), (quarters[..., 0] - luma) / (2 - 2 * red)]
+    )
 
 
 def _read(path: Path) -> tuple[dict[str, Any], av.VideoFrame]:

@@ -140,7 +140,7 @@ def _job(options: Options, bake: BakeOptions, frames: Sequence[int], needs: Sequ
     kept += "exact_simulations", "repaired_libraries"
     kept += "colors", "addons"  # textures and add-ons can drive a simulation
     if bake.size:
-        kept += options.wishes(None).keys() - {"size", "keep_passes"}
+        kept += options.wishes(None).keys() - {"size", "keep_passes", "frame_display"}
         kept.append("corrected_choices")
     own = Options(**{name: getattr(options, name) for name in kept}, bake=bake, bakes_only=True)
     return BakeJob(

@@ -53,16 +53,25 @@ def set_colors(scene: Any, view: str, look: str, exposure: float | None) -> None
     output = scene.render.image_settings
     settings = (output if getattr(output, "color_management", "") == "OVERRIDE" else scene).view_settings
     if view:  # set it first, because each view has its own looks
-        override(settings, "view_transform", _meant(view, _choices(settings, "view_transform"), "view"))
+        override(settings, "view_transform", _meant(view, enum_values(settings, "view_transform"), "view"))
     if look:
         override(
-            settings, "look", _meant(look, _choices(settings, "look"), f"look of {settings.view_transform}")
+            settings,
+            "look",
+            _meant(look, enum_values(settings, "look"), f"look of {settings.view_transform}"),
         )
     if exposure is not None:
         override(settings, "exposure", exposure)
 
 
-def _choices(settings: Any, field: str) -> list[str]:
+def set_display(scene: Any, display: str) -> None:
+    """Encode the frames for another display that has the same view."""
+    output = scene.render.image_settings
+    owner = output if getattr(output, "color_management", "") == "OVERRIDE" else scene
+    override(owner.display_settings, "display_device", display)
+
+
+def enum_values(settings: Any, field: str) -> list[str]:
     """Return the valid values of a colour setting. Blender lists them only in the error for an invalid
     value."""
     try:

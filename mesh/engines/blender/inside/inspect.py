@@ -15,7 +15,13 @@ from .bakes import missing_bakes
 from .carried_state import carried_state, written_sequences
 from .choice_checks import ChoiceCheck
 from .datablocks import animated_blocks, grease_pencils, node_trees, strips
-from .display_probe import probe_frame, probe_movie, probe_png  # noqa: F401 - they are called by name
+from .display_probe import (  # noqa: F401 - they are called by name
+    equivalent_displays,
+    probe_frame,
+    probe_grey,
+    probe_movie,
+    probe_png,
+)
 from .files import Scan
 from .frame_shape import file_size, garbles_strips, main_files
 from .frame_start import cut_frames

@@ -8,7 +8,7 @@ from typing import Any
 import bpy
 
 from . import addons
-from .appearance import add_passes, set_colors
+from .appearance import add_passes, set_colors, set_display
 from .compositor_follow import Followed, follow_camera, follow_layer, set_camera
 from .identity import active_cameras, cameras_of, find
 from .outputs import compositing_nodes, writes_layers
@@ -38,6 +38,7 @@ def settle(
     size: tuple[int, int] | None = None,
     passes: tuple[str, ...] = (),
     keep_passes: bool = False,
+    frame_display: str = "",
     view: str = "",
     look: str = "",
     exposure: float | None = None,
@@ -75,6 +76,8 @@ def settle(
     elif file_format:
         _write_as(chosen, _FORMATS[file_format])
     set_colors(chosen, view, look, exposure)
+    if frame_display:
+        set_display(chosen, frame_display)
     if composite_layer and len(view_layers) == 1:
         follow_layer(chosen, chosen.view_layers[view_layers[0]], followed)
     return chosen

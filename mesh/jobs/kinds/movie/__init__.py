@@ -5,6 +5,7 @@ sources      the frames of a job or of a folder
 sequences    the numbered images in a folder
 describing   what the headers of a folder's images say
 looks        the view transform of a source that holds light
+colors       the colour space of the movie
 subtitles    places subtitles on those frames
 packaged     the frames, sound and subtitles of a DCP or an IMF package
 planning     the two jobs: one encodes the segments, and one joins them and is delivered

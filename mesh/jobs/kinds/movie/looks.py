@@ -14,6 +14,7 @@ from mesh.errors import ExitCode, MeshError
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.media import color_spaces
 from mesh.media.description import SourceOverrides
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.settings import ViewTransform
 from mesh.model.look import MOST_STOPS, Look, Metering, OcioView, View
 from mesh.scenes.pack import SceneFile as LocalFile
@@ -33,9 +34,10 @@ def takes_look(source: FrameSource) -> bool:
     """Whether the frames are files that hold light, and have no view transform of their own."""
     if source.descriptions:
         return any(one.color.is_light for one in source.descriptions)
-    name = source.overrides.colorspace
+    view = source.view
+    name = source.overrides.colorspace or view.display_space
     is_light = color_spaces.named(name).is_light if name else source.picture.files[:1] == ("*.exr",)
-    has_own_view = source.view != ViewTransform() and not source.has_look
+    has_own_view = replace(view, display_space="", mastering=None) != ViewTransform() and not source.has_look
     return is_light and bool(source.picture.files) and not has_own_view
 
 
@@ -72,7 +74,10 @@ def with_look(
 
         for color in colors:
             view = checked_view(view, color)
-    source = replace(source, view=view, has_look=True)
+    # Untagged frames still need their display. Its peak no longer holds once the light is changed.
+    mastering = source.view.mastering if view == ViewTransform() else None
+    view = replace(view, display_space=source.view.display_space, mastering=mastering)
+    source = replace(source, view=view, has_look=True, has_chosen_view=not is_default)
     return (
         source
         if view.ocio is None or view.ocio.is_built_in
@@ -80,15 +85,16 @@ def with_look(
     )
 
 
-def check_colorspace(overrides: SourceOverrides, look: Look) -> None:
-    """Refuse an unknown name before the frames exist. A node may call this, so a child process asks OpenColorIO.
+def check_colorspace(overrides: SourceOverrides, look: Look, result: OutputSpace | None = None) -> None:
+    """Refuse an unknown name or --ocio display before the frames exist. A node may call this, so a child asks OpenColorIO.
 
     Raises BadOverride and WriterRefused.
     """
     overrides.check()
-    if overrides.colorspace and color_spaces.named(overrides.colorspace).curve is color_spaces.Curve.OCIO:
+    name, result = overrides.colorspace, result if look.ocio else None
+    if result or (name and color_spaces.named(name).curve is color_spaces.Curve.OCIO):
         with WriterClient() as writer:
-            writer.check(look, overrides.colorspace)
+            writer.check(look, name, result)
 
 
 def _metered(source: FrameSource, look: Look) -> float:

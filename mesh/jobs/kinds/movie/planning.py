@@ -9,6 +9,7 @@ from mesh.api.bodies.core import SubmitRequest
 from mesh.engines.movie_options import ENGINE, SUBTITLES, MovieOptions, SubtitleTiming, sound_name
 from mesh.engines.options import pack
 from mesh.jobs.files.sending import StoredScene
+from mesh.jobs.kinds.movie.colors import for_nodes
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.wish import MovieWish, checked_movie
 from mesh.jobs.submission import submitter
@@ -35,8 +36,8 @@ class MoviePlan:
     def of(cls, source: FrameSource, wish: MovieWish) -> MoviePlan:
         """Raises the errors of `checked_movie`."""
         wish = checked_movie(source, wish)
-        settings, count = wish.settings_of(source), len(source.frames)
-        source = source.overridden(wish.overrides)
+        source = wish.as_read(source)
+        settings, count = for_nodes(source, wish.settings_of(source)), len(source.frames)
         options = MovieOptions(
             settings,
             source.frames[0],

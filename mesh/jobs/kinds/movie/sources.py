@@ -33,10 +33,12 @@ from mesh.media.description import (
     pixel_aspect,
     square_size,
 )
+from mesh.media.output_spaces import OutputSpace, space_of_name, widest
 from mesh.media.settings import ViewTransform
 from mesh.media.sound.plans import SoundSpan
 from mesh.model.frames import frames_in_words, parse_frames
 from mesh.model.ids import Digest, JobId
+from mesh.model.look import View
 from mesh.model.problems.actions import job_command
 from mesh.model.status import JobState
 from mesh.model.traits import Picture
@@ -80,6 +82,42 @@ class FrameSource:
     warnings: tuple[str, ...] = ()
     fetched: frozenset[Path] = frozenset()
     """Those of `files` that are temporary copies. A movie is not stale when they go."""
+    knows_display: bool = False
+    """Whether today's scan has asked the renderer for its display, so that an empty `view.display_space` means sRGB."""
+    has_chosen_view: bool = False
+    """Whether the user has named the view, even the standard one."""
+
+    @property
+    def own_space(self) -> OutputSpace | None:
+        """The result that keeps the frames' gamut and dynamic range, or None if that is known only when they are read."""
+        view, name = self.view, self.overrides.colorspace
+        if self.descriptions:
+            from mesh.media.conversion import own_space  # this process has read the files' headers too
+
+            return widest([own_space(picture.color, self._local_view) for picture in self.descriptions])
+        if view.ocio is not None:
+            return None
+        if self.has_chosen_view and view.view is not View.STANDARD:
+            return OutputSpace.REC709
+        if name and not view.table:
+            return space_of_name(name)
+        if view.display_space:
+            return space_of_name(view.display_space)
+        return OutputSpace.REC709 if self.knows_display or not self.picture.files else None
+
+    @property
+    def _local_view(self) -> ViewTransform:
+        """The view with the path of its OpenColorIO configuration on this machine."""
+        ocio = self.view.ocio
+        local = [file.local for file in self.config_files if ocio and file.tree_path == ocio.config]
+        return replace(self.view, ocio=replace(ocio, config=str(local[0]))) if ocio and local else self.view
+
+    def for_display(self, view: ViewTransform | None) -> FrameSource:
+        """Add the display from today's scan of the scene. The jobs of earlier releases have not recorded it."""
+        if view is None:
+            return self
+        own = replace(self.view, display_space=view.display_space, mastering=view.mastering)
+        return replace(self, view=own, knows_display=True)
 
     def played(self, playback: Playback) -> FrameSource:
         """Add the frame rate and the shape that a job's scene records."""

@@ -10,13 +10,15 @@ from pathlib import Path
 
 from mesh.engines.contract import NoBuild
 from mesh.errors import ExitCode, MeshError, Mistakes, marked
+from mesh.jobs.kinds.movie.colors import check_colors, color_notes
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan, place_tracks
 from mesh.jobs.results.outputs import OutputPattern, work_folder
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.codecs import HOW_TO_INSTALL, Container, codec_version
 from mesh.media.description import NO_OVERRIDES, SourceOverrides
-from mesh.media.settings import MovieSettings, check_size, settings_for
+from mesh.media.output_spaces import OutputSpace
+from mesh.media.settings import MovieSettings, ViewTransform, check_size, settings_for
 from mesh.media.sound.plans import SoundPlan, SoundRequest, SoundSpan
 from mesh.media.subtitles.errors import BadSubtitles
 from mesh.media.subtitles.reading import read_tracks
@@ -94,11 +96,21 @@ class MovieWish:
     """The renderer has mixed the sound for exactly these frames, so it can be encoded without a plan."""
     update: bool = False
     """See `Destination.update`."""
+    colorspace: OutputSpace | None = None
+    scene_view: ViewTransform | None = None
+    """See `FrameSource.for_display`."""
 
     def settings_of(self, source: FrameSource) -> MovieSettings:
         return self.settings or settings_for(
-            self.output, self.preset, self.rate or source.rate or Fraction(24)
+            self.output, self.preset, self.rate or source.rate or Fraction(24), self.colorspace
         )
+
+    def as_read(self, source: FrameSource) -> FrameSource:
+        """Return the source with this movie's overrides and display. Raises BadOverride and NoMovieFrames."""
+        return source.overridden(self.overrides).for_display(self.scene_view)
+
+    def color_notes(self, source: FrameSource) -> tuple[str, ...]:
+        return color_notes(self.as_read(source), self.settings_of(source), self.look)
 
     @property
     def warnings(self) -> tuple[str, ...]:
@@ -160,6 +172,9 @@ def check_movie(source: FrameSource, wish: MovieWish) -> MovieSettings:
     with mistakes:
         settings = wish.settings_of(source)
         check_size(settings, *source.size)
+        check_colors(
+            replace(source, overrides=wish.overrides).for_display(wish.scene_view), settings, wish.look
+        )
         if wish.timed_text and settings.container is Container.AVI:
             raise BadSubtitles(reason="an AVI file cannot hold them. Write an .mp4 or .mkv file")
     mistakes.tell()

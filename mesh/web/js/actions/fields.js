@@ -78,6 +78,8 @@ export const MOVIE_WORDS = {
   "with-frames": "in the field “Frames”",
   "with-fps": "in the field “Frame rate”",
   "any-size-preset": "choose WebM or ProRes 4444",
+  "deep-preset": "Choose H.265, ProRes or DNxHR",
+  "ordinary-colors": "leave the field “Colour space” as it was",
   "check-timing": "or check the frame rate and the frames",
   "mix-down": "Export it as 5.1",
   "channel-order": "the field “Channel order”",

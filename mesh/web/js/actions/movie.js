@@ -19,6 +19,17 @@ export const PRESETS = [
   ["dnxhr", "DNxHR HQX (.mov)", ".mov"],
 ];
 
+/** @type {[colorspace: string, text: string][]} */
+export const COLOR_SPACES = [
+  ["", "BT.709, for an ordinary screen"],
+  ["source", "The same as the frames"],
+  ["display-p3", "Display P3"],
+  ["rec2020", "BT.2020"],
+  ["pq", "HDR: PQ"],
+  ["pq-p3", "HDR: PQ in P3"],
+  ["hlg", "HDR: HLG"],
+];
+
 /** @param {Api.JobStatus} job */
 export function canMakeMovie(job) {
   return (
@@ -36,6 +47,7 @@ export function makeMovie(jobs) {
       h("p", {}, "The farm encodes the frames as they finish."),
       nameList(jobs),
       choiceField("preset", "Format", PRESETS),
+      choiceField("colorspace", "Colour space", COLOR_SPACES),
       textField("frames", "Frames", "A range without gaps, such as 1-50. Leave it empty for all frames."),
       textField("fps", "Frame rate", "Such as 24 or 23.976. Leave it empty for the scene's rate."),
       jobs.length === 1 && [soundFields(), subtitleFields()],
@@ -61,7 +73,8 @@ export function makeMovie(jobs) {
 async function requestMovie(job, form) {
   const [preset, frames, fps] = ["preset", "frames", "fps"].map((name) => textOf(form, name));
   try {
-    const request = { preset, frames, fps, burn_in: form.has("burn_in") };
+    const colorspace = textOf(form, "colorspace") || undefined;
+    const request = { preset, colorspace, frames, fps, burn_in: form.has("burn_in") };
     const path = `jobs/${job.job}/movie${queryText(wholeShotQuery(job))}`;
     await withTracks(form, (tracks) => post(path, { ...request, ...tracks }));
   } catch (error) {

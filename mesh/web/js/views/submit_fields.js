@@ -2,7 +2,7 @@
 
 import { controlFields, controlsOf } from "../actions/controls.js";
 import { checkField, choiceField, MOVIE_WORDS, textField, textOf, words } from "../actions/fields.js";
-import { PRESETS } from "../actions/movie.js";
+import { COLOR_SPACES, PRESETS } from "../actions/movie.js";
 import { farm } from "../farm.js";
 import { ApiError } from "../lib/api.js";
 import { h } from "../lib/dom.js";
@@ -62,6 +62,7 @@ export function drawFields(project, form) {
       "div.fields",
       { key: "movie" },
       choiceField("preset", "Movie", [["", "As set in the scene"], ...PRESETS]),
+      choiceField("colorspace", "Colour space", [["", "Default"], ...COLOR_SPACES.slice(1)]),
       textField("fps", "Frame rate", "Of the movie, such as 24."),
       sounds.length > 0 && choiceField("sound", "Sound of the movie", [["", "None"], ...choices(sounds)]),
       subtitles.map((path, index) => choiceField(`text-${index}`, path, TEXT_USES)),
@@ -153,6 +154,7 @@ export function jobSpec(project, form) {
     movie: extension && `${stem}${extension}`,
     keep_movie: true,
     preset: given("preset"),
+    colorspace: given("colorspace"),
     fps: given("fps"),
     sound: given("sound") && `${top}${form.get("sound")}`,
     subtitles: texts("subtitles"),
@@ -220,6 +222,7 @@ export function formWords() {
     "allow-scripts": session.allowed.includes("scripts") ? `Tick “${SCRIPTS}” to allow it.` : forbidden,
     "no-scripts": `“${NO_SCRIPTS}”`,
     "keep-passes": `“${PASSES}”`,
+    "colors-need-movie": "A colour space needs a format in the field “Movie”",
     "options-need-movie": "A frame rate and a sound need a format in the field “Movie”.",
     movie: "a format in the field “Movie”",
     "add-addon": "tick the add-on under “Add-ons”",

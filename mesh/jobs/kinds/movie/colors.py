@@ -1,0 +1,65 @@
+"""Chooses and checks the colour space of a movie, before any frame is rendered (docs/design/color.md)."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from mesh.errors import ExitCode, MeshError, marked
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.media import color_spaces
+from mesh.media.codecs import ENCODERS
+from mesh.media.description import SourceOverrides
+from mesh.media.output_spaces import OutputSpace, reduction_note
+from mesh.media.settings import MovieSettings
+from mesh.model.look import Look
+
+
+class NeedsMoreBits(MeshError):
+    """{what} needs at least 10 bits, but this preset writes {codec} with 8. {@deep-preset:Use --preset h265 with an .mp4, .mov or
+    .mkv file}. For an ordinary screen, {@ordinary-colors:use --colorspace rec709}."""
+
+    exit_code = ExitCode.USAGE
+
+
+def check_colors(source: FrameSource, settings: MovieSettings, look: Look) -> None:
+    """Raises NeedsMoreBits, also if the frames may turn out to be HDR."""
+    space = settings.colorspace
+    if space is None or settings.is_deep:
+        return
+    result = _own_space(source, look) if space is OutputSpace.SOURCE else space
+    if result is None:
+        what: str = marked("The frames' colour space is not known yet, so keeping it")
+    elif result.is_hdr:
+        what = f"HDR ({result})"
+    else:
+        return
+    raise NeedsMoreBits(what=what, codec=ENCODERS[settings.codec].title)
+
+
+def color_notes(source: FrameSource, settings: MovieSettings, look: Look) -> tuple[str, ...]:
+    """Return the note for a movie that loses colours although the user has not chosen that."""
+    own = _own_space(source, look)
+    is_chosen = settings.colorspace or settings.tags or source.view.ocio or source.has_chosen_view
+    return () if is_chosen or own in (None, OutputSpace.REC709) else (reduction_note(own),)
+
+
+def for_nodes(source: FrameSource, settings: MovieSettings) -> MovieSettings:
+    """Return the settings for the job. Nodes resolve `source` themselves, unless the frames have been read here."""
+    if settings.colorspace is OutputSpace.SOURCE and source.descriptions:
+        return replace(settings, colorspace=source.own_space)
+    if (
+        settings.colorspace is None
+        and names_hdr(source.overrides)
+        and not (source.has_chosen_view or source.view.ocio)
+    ):
+        return replace(settings, colorspace=OutputSpace.REC709)  # earlier releases would clip it
+    return settings
+
+
+def names_hdr(overrides: SourceOverrides) -> bool:
+    return color_spaces.named(overrides.colorspace) in color_spaces.HDR
+
+
+def _own_space(source: FrameSource, look: Look) -> OutputSpace | None:
+    """The built-in renderer's pixels get their view from the look."""
+    return None if look.ocio and not source.picture.files else source.own_space

@@ -1,0 +1,142 @@
+"""Which colour space a movie gets, what is refused before rendering, and which movies of 0.5.0 an update makes again."""
+
+from dataclasses import replace
+from fractions import Fraction
+from pathlib import Path
+
+import pytest
+
+from mesh.engines.blender.displays import SceneDisplay
+from mesh.engines.options import pack
+from mesh.errors import MeshError
+from mesh.jobs.kinds.movie.colors import NeedsMoreBits
+from mesh.jobs.kinds.movie.looks import with_look
+from mesh.jobs.kinds.movie.planning import MoviePlan
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.wish import MovieWish
+from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
+from mesh.jobs.results.recipes import Records
+from mesh.jobs.results.version_rule import earlier_fault
+from mesh.media.codecs import VideoCodec
+from mesh.media.color_spaces import NAMED
+from mesh.media.description import SourceOverrides
+from mesh.media.light import holding_space
+from mesh.media.output_spaces import OutputSpace, space_of_name
+from mesh.media.settings import MovieSettings, ViewTransform
+from mesh.media.video_tags import VideoTags
+from mesh.model.extensible import features_of
+from mesh.model.features import Feature
+from mesh.model.look import Look, View
+from mesh.model.traits import Picture
+from tests.jobs.test_earlier_faults import old_shot, planned  # noqa: F401 - a fixture
+
+pytest_plugins = ("tests.support.cli_fixtures",)
+
+JOB = FrameSource("shot", range(1, 4), Picture(64, 64, files=("*.png",)), Fraction(24), job=b"1" * 32)
+"""The frames of a command template, whose colours are not known."""
+P3_TAGS = VideoTags(12, 13, 1, is_full_range=True)
+
+
+def wish(display=None, **keys):
+    view = None if display is None else ViewTransform(display_space=display)
+    return MovieWish(Path("shot.mp4"), deliver=False, scene_view=view, **keys)
+
+
+def test_an_ordinary_movie_has_the_options_of_earlier_releases():
+    options = MoviePlan.of(JOB, wish("")).options
+
+    assert not features_of(options) & Feature.COLOR
+    assert pack(options) == pack(MoviePlan.of(JOB, wish()).options)
+    assert wish("").color_notes(JOB) == ()
+
+
+@pytest.mark.parametrize(
+    "movie",
+    [
+        *(wish(colorspace=space) for space in OutputSpace),
+        wish("pq"),
+        wish(overrides=SourceOverrides("hlg")),
+        wish(settings=MovieSettings(tags=P3_TAGS)),
+    ],
+)
+def test_older_nodes_get_no_segment_of_any_other_movie(movie):
+    assert features_of(MoviePlan.of(JOB, movie).options) & Feature.COLOR
+
+
+def test_a_view_for_hdr_frames_gives_what_it_gave():
+    movie = wish(overrides=SourceOverrides("pq"))
+    source = with_look(movie.as_read(JOB), Look(View.STANDARD), is_view_chosen=True)
+
+    assert not features_of(MoviePlan.of(source, movie).options) & Feature.COLOR
+
+
+@pytest.mark.parametrize(
+    ("display", "space", "is_refused"),
+    [
+        ("", "hlg", True),
+        ("pq", "source", True),
+        (None, "source", True),
+        ("display-p3", "source", False),
+        ("", "source", False),
+        ("pq", "display-p3", False),
+    ],
+)
+def test_hdr_in_8_bits_is_refused_and_both_remedies_are_accepted(display, space, is_refused):
+    movie = wish(display, preset="review", colorspace=OutputSpace(space))
+    if not is_refused:
+        MoviePlan.of(JOB, movie)
+        return
+    with pytest.raises(NeedsMoreBits, match=r"--preset h265.*--colorspace rec709"):
+        MoviePlan.of(JOB, movie)
+    MoviePlan.of(JOB, replace(movie, preset="h265"))
+    MoviePlan.of(JOB, replace(movie, colorspace=OutputSpace.REC709))
+    assert MoviePlan.of(JOB, replace(movie, preset=None)).options.settings.codec is VideoCodec.H265
+
+
+@pytest.mark.parametrize("display", ["display-p3", "rec2020", "pq", "hlg"])
+def test_a_reduced_gamut_is_noted_once_with_the_option_that_keeps_it(display):
+    (note,) = wish(display).color_notes(JOB)
+
+    assert f"--colorspace {display}" in note
+    assert MoviePlan.of(JOB, wish(display)).options.knows_colors, "so the join does not say it again"
+    assert wish(display, colorspace=OutputSpace.REC709).color_notes(JOB) == ()
+
+
+def test_a_node_finds_the_same_space_for_a_name_without_opencolorio():
+    displays = {
+        name: color for name, color in NAMED.items() if name in list(OutputSpace) or not color.is_light
+    }
+    assert {name: space_of_name(name) for name in displays} == {
+        name: holding_space(color) for name, color in displays.items()
+    }
+
+
+def test_the_option_needs_a_movie_or_a_package(node):
+    with pytest.raises(MeshError, match="--colorspace needs --movie"):
+        planned(colorspace="pq")
+
+
+@pytest.mark.parametrize(
+    ("display", "own", "named"),
+    [
+        (SceneDisplay(), False, False),
+        (SceneDisplay("", VideoTags(is_full_range=True)), True, False),
+        (SceneDisplay("display-p3", P3_TAGS), True, False),
+        (SceneDisplay("display-p3", P3_TAGS, has_tagged_frames=False), True, True),
+    ],
+)
+def test_an_update_makes_only_the_corrected_movies_again(display, own, named, old_shot, node, home):  # noqa: F811
+    old_shot.faults.update(display.earlier_faults(has_movie=True))
+    job, records = planned(frames="1", overwrite=True), Records(home)
+
+    def is_stale(movie):
+        today = part_recipe(
+            replace(job, scene=replace(job.scene, spec=replace(job.spec, movie=movie))),
+            Path("a.mp4"),
+            records,
+        )
+        assert not earlier_fault(today, today), "it is made only once"
+        return bool(earlier_fault(replace(today, earlier_faults=None), today))
+
+    assert (is_stale(None), is_stale("a.mp4")) == (own, named)
+    assert not earlier_fault(records.recipe(old_shot.job), shot_recipe(job, records)), "the frames stay"
