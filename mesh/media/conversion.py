@@ -14,7 +14,7 @@ from PIL import Image
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.media import color_spaces, icc, ocio
-from mesh.media.color_spaces import BT709, HDR, SRGB, ColorSpace, Curve
+from mesh.media.color_spaces import BT709, HDR, NAMED, SRGB, ColorSpace, Curve
 from mesh.media.description import SQUARE, Alpha, PictureDescription
 from mesh.media.errors import UnknownDisplay
 from mesh.media.light import VIDEO_GAMMA, from_light, holding_space, to_light, to_xyz, tone_mapped
@@ -98,7 +98,7 @@ class SourceImage:
         space = OutputSpace.DISPLAY_P3 if self.own_space.is_hdr else self.own_space
         shown = self.shown(keep_alpha=False, space=space)[..., :3]
         values = np.divide(shown, np.iinfo(shown.dtype).max, dtype=np.float32)
-        return to_xyz(to_light(values, space.color))
+        return to_xyz(to_light(values, NAMED[space]))
 
     def _resolved(self, space: OutputSpace | None) -> OutputSpace | None:
         """Return None if the conversion is that of 0.5.0. That release refused HDR unless an override named it."""
@@ -122,8 +122,8 @@ class SourceImage:
             return color.is_plain
         if space.is_hdr:
             is_unchanged = not (_goes_through_view(color, view) or view.exposure)
-            return color == space.color and is_unchanged and self.pixels.itemsize == 2
-        return color.has_values_of(space.color)
+            return color == NAMED[space] and is_unchanged and self.pixels.itemsize == 2
+        return color.has_values_of(NAMED[space])
 
     def _converted(self, values: NDArray[Any], space: OutputSpace) -> Floats:
         """Return values from 0 to 1 in a result's colour space."""
@@ -142,7 +142,7 @@ class SourceImage:
             if gain != 1:
                 values = from_light(to_light(values, color) * np.float32(gain), holding_space(color))
             values = tone_mapped(values, color, space)
-        elif gain != 1 or not color.has_values_of(space.color):
+        elif gain != 1 or not color.has_values_of(NAMED[space]):
             values = from_light(to_light(values, color) * np.float32(gain), space)
         return np.asarray(np.fmin(np.fmax(values, 0), 1), np.float32)
 

@@ -14,7 +14,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from mesh.media import icc, ocio
-from mesh.media.color_spaces import BT709, HDR, XYZ_TO_BT709, ColorSpace, Curve, Primaries
+from mesh.media.color_spaces import BT709, HDR, NAMED, XYZ_TO_BT709, ColorSpace, Curve, Primaries
 from mesh.media.hdr_metadata import HDR_WHITE_NITS, MAX_NITS, LightLevels
 from mesh.media.output_spaces import OutputSpace
 from mesh.media.views import Floats, interpolated, inverse, mixed, srgb_decoded, srgb_encoded
@@ -50,8 +50,8 @@ def to_light(values: Floats, color: ColorSpace) -> Floats:
 def from_light(light: Floats, space: OutputSpace) -> Floats:
     """Return the values of a result. What is outside its gamut or above its peak is clipped."""
     if space.is_hdr:
-        return ocio.from_light(light, space.color)
-    return _encoded(_in_primaries(light, space.color.primaries).clip(0, 1), space)
+        return ocio.from_light(light, NAMED[space])
+    return _encoded(_in_primaries(light, NAMED[space].primaries).clip(0, 1), space)
 
 
 def _encoded(linear: Floats, space: OutputSpace) -> Floats:
@@ -67,7 +67,7 @@ def tone_mapped(values: Floats, color: ColorSpace, space: OutputSpace) -> Floats
     shown = np.empty(values.shape, np.float32)
     for part, out in zip(strips(values), strips(shown), strict=True):
         light = interpolated(
-            part * (_TONE_POINTS - 1), _tone_table(color, space.color.primaries), _TONE_POINTS
+            part * (_TONE_POINTS - 1), _tone_table(color, NAMED[space].primaries), _TONE_POINTS
         )
         out[:] = _encoded(light.clip(0, 1), space)
     return shown
@@ -77,7 +77,7 @@ def tone_mapped(values: Floats, color: ColorSpace, space: OutputSpace) -> Floats
 def _tone_table(color: ColorSpace, primaries: Primaries) -> Floats:
     """It holds light, because an encoding is too steep near the edge of the gamut to be interpolated."""
     lattice = np.indices((_TONE_POINTS,) * 3, np.float32).reshape(3, -1)[::-1].T[None] / (_TONE_POINTS - 1)
-    is_pq = color == OutputSpace.PQ.color
+    is_pq = color == NAMED[OutputSpace.PQ]
     pq = lattice if is_pq else from_light(to_light(lattice, color), OutputSpace.PQ).clip(0, 1)
     return _in_primaries(ocio.tone_mapped(pq, is_wide=primaries != BT709), primaries)[0]
 
@@ -91,10 +91,10 @@ def to_xyz(light: Floats) -> Floats:
 def holding_space(color: ColorSpace) -> OutputSpace:
     """Return the smallest result that holds every colour of a display's colour space, or the largest if none does."""
     if color in HDR:
-        return next(space for space in OutputSpace if space.is_hdr and space.color == color)
+        return next(space for space in OutputSpace if space.is_hdr and NAMED[space] == color)
     primaries = to_light(np.eye(3, dtype=np.float32)[None], color)
     for space in (OutputSpace.REC709, OutputSpace.DISPLAY_P3):
-        if _in_primaries(primaries, space.color.primaries).min() > -_GAMUT_TOLERANCE:
+        if _in_primaries(primaries, NAMED[space].primaries).min() > -_GAMUT_TOLERANCE:
             return space
     return OutputSpace.REC2020
 
@@ -116,7 +116,7 @@ def _whole_nits(nits: float) -> int:
 def _pq_nits() -> Floats:
     """Return the light of every 16-bit code."""
     greys = np.linspace(0, 1, 65536, dtype=np.float32)[None, :, None].repeat(3, axis=2)
-    return np.asarray(to_light(greys, OutputSpace.PQ.color)[0, :, 1] * HDR_WHITE_NITS, np.float32)
+    return np.asarray(to_light(greys, NAMED[OutputSpace.PQ])[0, :, 1] * HDR_WHITE_NITS, np.float32)
 
 
 def _cineon_decoded(values: Floats) -> Floats:

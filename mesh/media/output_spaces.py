@@ -6,10 +6,12 @@ from collections.abc import Collection
 from enum import StrEnum
 
 from mesh.errors import marked
-from mesh.media.color_spaces import HDR, NAMED, ColorSpace, Curve, named
+from mesh.media.color_spaces import HDR, NAMED, Curve, named
 
 
 class OutputSpace(StrEnum):
+    """All but SOURCE are keys of `color_spaces.NAMED`."""
+
     REC709 = "rec709"
     DISPLAY_P3 = "display-p3"
     REC2020 = "rec2020"
@@ -19,11 +21,6 @@ class OutputSpace(StrEnum):
     HLG = "hlg"
     SOURCE = "source"
     """Stands for one of the others until the frames are known. `SourceImage.own_space` says for which."""
-
-    @property
-    def color(self) -> ColorSpace:
-        """Raises KeyError for SOURCE."""
-        return NAMED[self.value]
 
     @property
     def is_hdr(self) -> bool:
@@ -52,7 +49,7 @@ def space_of_name(name: str) -> OutputSpace | None:
     """Like `light.holding_space`, for a process that must not load OpenColorIO. Return None if only that could tell."""
     color = named(name)
     if color in HDR:
-        return next(space for space in OutputSpace if space.is_hdr and space.color == color)
+        return next(space for space in OutputSpace if space.is_hdr and NAMED[space] == color)
     if color.curve is Curve.OCIO:
         return None
     if color.is_light or color.is_plain:

@@ -81,5 +81,5 @@ def is_hdr(picture: PictureDescriptor) -> bool:
 def picture_color(picture: PictureDescriptor) -> ColorSpace:
     """Return the colour space of an IMF track file. If it `is_hdr`, that is right only if it has a `labelled_space`."""
     if space := labelled_space(picture):
-        return space.color
+        return NAMED[space]
     return _WIDE_SDR_COLORS.get(significant(picture.primaries), REC709)

@@ -39,6 +39,8 @@ class MovieRequest:
     colorspace: OutputSpace | None = None
     """As for `mesh encode --colorspace`. The default is BT.709, to which HDR is tone-mapped."""
 
+    OMITTED_IF_EMPTY = ("colorspace",)
+
 
 @dataclass(frozen=True, slots=True)
 class MovieJobs:

@@ -208,13 +208,6 @@ class JobSpec:
         metavar="FRAME",
     )
     burn_in: bool = key(False, "Show frame numbers in the movie.", NONE)
-    colorspace: OutputSpace | None = key(
-        None,
-        "The colour space of the movie or the package. pq, pq-p3 and hlg are HDR, and source keeps that of the frames. "
-        "Default: rec709, to which HDR is tone-mapped. A DCP keeps P3.",
-        NONE,
-        read=OneOf(OutputSpace),
-    )
     source_colorspace: str | None = key(
         None,
         f"Read the frames in this colour space: {', '.join(NAMED)}, or a name from OpenColorIO. Default: as tagged.",
@@ -562,8 +555,16 @@ class JobSpec:
     )
     film: FilmPlace | None = key(None, permission=NONE)
     """The entry of a job file that it was read from. It places the shot in its film, also after the request has waited."""
+    colorspace: OutputSpace | None = key(
+        None,
+        "The colour space of the movie or the package. pq, pq-p3 and hlg are HDR, and source keeps that of the frames. "
+        "Default: rec709, to which HDR is tone-mapped. A DCP keeps P3.",
+        NONE,
+        read=OneOf(OutputSpace),
+        before="source_colorspace",
+    )
 
-    OMITTED_IF_EMPTY = ("libraries", "compare_bytes", "film")
+    OMITTED_IF_EMPTY = ("libraries", "compare_bytes", "film", "colorspace")
 
     @property
     def is_batch(self) -> bool:

@@ -11,7 +11,7 @@ import numpy as np
 from numpy.typing import NDArray
 from PIL import Image
 
-from mesh.media.color_spaces import Curve
+from mesh.media.color_spaces import NAMED, Curve
 from mesh.media.conversion import SourceImage
 from mesh.media.description import square_size
 from mesh.media.hdr_metadata import LightLevels
@@ -125,7 +125,7 @@ def _xyz(rgb: Sequence[Plane], space: OutputSpace, gamma: SourceGamma) -> list[P
 def _matrix_to_xyz(space: OutputSpace) -> Sequence[Sequence[float]]:
     if space is OutputSpace.REC709:
         return standards.BT709_TO_XYZ
-    primaries = to_xyz(to_light(np.eye(3, dtype=np.float32), space.color))
+    primaries = to_xyz(to_light(np.eye(3, dtype=np.float32), NAMED[space]))
     # Red has no Z in these gamuts, and rounding must not make it negative.
     rows: list[list[float]] = primaries.T.clip(0).tolist()
     return rows
