@@ -495,7 +495,8 @@ def encode(studio: Studio, job: Job, name: str = "other.mp4", existing: str = OV
     file = f"{job.request.shot}/{name}"
     words = (studio.ids[job], "-o", studio.folder / file, "--fps", 24, *([f"--{existing}"] * bool(existing)))
     refusal = routes.refusal_of(studio.start(job.machine, "encode", *words))
-    if job.successor and f"{name} is outdated" in refusal:
+    is_taken_over = job.output and studio.model.owned(job, job.output.written) != job.output.written
+    if (job.successor or is_taken_over) and f"{name} is outdated" in refusal:
         refusal = ""  # it shows the old frames, and is written all the same
     if routes.agree(studio.model.allows(file, (1,), existing), refusal):
         known, found = studio.ids.values(), studio.client(job.machine).jobs()
