@@ -88,7 +88,7 @@ class Farm:
         self.wait_for_renderer()
 
     def pass_night(self) -> None:
-        """Call this while a node is off. Real nodes take long enough to stop and start."""
+        """Let the nodes become idle, or let time pass while one is off. Real nodes and commands take long enough by themselves."""
 
     def expire_jobs(self) -> None:
         """Make both nodes forget the jobs that have ended. The real clock is too slow for that, so they are deleted."""

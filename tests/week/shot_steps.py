@@ -122,6 +122,7 @@ def move_project(film: Film, paused: str = "") -> None:
     if paused:
         edit(film, paused)
         submit(film, [paused], "--update", "--deliver", "--paused")
+        film.farm.pass_night()  # the node creates the job's folder on a volume just after the submission
     old = film.folder
     film.move()
     check_film_shots(film)
