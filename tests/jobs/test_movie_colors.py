@@ -7,7 +7,11 @@ from pathlib import Path
 import pytest
 
 from mesh.engines.blender.displays import SceneDisplay
+from mesh.engines.blender.playback import job_playback
+from mesh.engines.blender.settings import Options
 from mesh.engines.options import pack
+from mesh.engines.playback import Playback
+from mesh.engines.playback_files import PLAYBACK_FILE, VIEW_TABLE, encode_playback
 from mesh.errors import MeshError
 from mesh.jobs.kinds.movie.colors import NeedsMoreBits
 from mesh.jobs.kinds.movie.looks import with_look
@@ -29,6 +33,8 @@ from mesh.model.features import Feature
 from mesh.model.look import Look, View
 from mesh.model.traits import Picture
 from tests.jobs.test_earlier_faults import old_shot, planned  # noqa: F401 - a fixture
+from tests.support.charts import write_image
+from tests.support.wide_charts import DISPLAYS
 
 pytest_plugins = ("tests.support.cli_fixtures",)
 
@@ -140,3 +146,13 @@ def test_an_update_makes_only_the_corrected_movies_again(display, own, named, ol
 
     assert (is_stale(None), is_stale("a.mp4")) == (own, named)
     assert not earlier_fault(records.recipe(old_shot.job), shot_recipe(job, records)), "the frames stay"
+
+
+def test_the_display_of_an_earlier_job_is_read_from_its_lookup_table(tmp_path):
+    table = write_image(tmp_path / "table.png", tags=DISPLAYS["pq"].tags).read_bytes()
+    files = {
+        PLAYBACK_FILE: encode_playback(Playback(view=ViewTransform(table=VIEW_TABLE))),
+        VIEW_TABLE: table,
+    }
+
+    assert job_playback(Options(looked_by=(5, 0)), files.get).view.display_space == "pq"

@@ -31,6 +31,9 @@ def studio(tmp_path_factory):
     with computers(tmp_path_factory.mktemp("studio"), "desk", "helper", forking=True) as (desk, helper):
         for computer in (desk, helper):
             computer.environment = {**computer.environment, TEST_ENGINES: "1"}
+        desk.home.mkdir(parents=True, exist_ok=True)
+        with (desk.home / "mesh.toml").open("a") as settings:
+            settings.write('[engines.command.copy]\nrun = ["cp", "{scene}", "{output}"]\noutput = ".png"\n')
         desk.joins("mesh join --create")
         helper.is_let_in(desk.types("mesh invite"))
         desk.sees(2)
@@ -191,20 +194,22 @@ def test_a_folder_keeps_its_order_colours_and_click_although_a_node_dies(studio)
 
 
 def test_hdr_frames_give_a_review_movie_with_one_note_and_an_hdr_movie_with_its_light_levels(studio):
+    """A template's frames are not known in advance, so the nodes find out that they are HDR."""
     desk, _ = studio
     tags, grey = wide_charts.DISPLAYS["pq"].tags, np.ones((HEIGHT, WIDTH, 3))
     for frame in range(1, 27):  # the second segment has the brightest frame
         pixels = grey * wide_charts.pq(600 if frame == 26 else 100)
         pixels[0, 0] = wide_charts.pq(900 if frame == 3 else 0)
-        write_image(desk.folder / f"hdr/hdr.{frame:04}.png", pixels, tags=tags)
+        write_image(desk.folder / f"hdr/{frame}.png", pixels, tags=tags)
+    submit = f"mesh submit hdr/26.png --engine command --template copy --resolution {WIDTH}x{HEIGHT} -o copied --fps 24"
 
-    refused = desk.types("mesh encode hdr -o hdr.mp4 --fps 24 --preset review --colorspace source")
-    review = desk.types("mesh encode hdr -o hdr-review.mp4 --fps 24 --frames 25-26")
+    refused = desk.types(f"{submit} --movie hdr-review.mp4 --preset review --colorspace source")
+    review = desk.types(f"{submit} --movie hdr-review.mp4")
     desk.does("mesh encode hdr -o hdr.mp4 --fps 24 --preset h265 --colorspace source")
 
     assert "--preset h265" in refused.text
-    assert review.text.count("tone-mapped") == 1
-    assert [round(frame.mean() / 255, 1) for frame in decoded(desk.folder / "hdr-review.mp4")] == [0.7, 1]
+    assert review.text.count("tone-mapped") == 1, review.text
+    assert decoded(desk.folder / "hdr-review.mp4").mean() / 255 == pytest.approx(0.96, abs=0.02)
     info = MediaInfo.parse(desk.folder / "hdr.mp4").video_tracks[0]
     levels = info.maximum_content_light_level, info.maximum_frameaverage_light_level
     assert (info.transfer_characteristics, *(str(level).split()[0] for level in levels)) == (

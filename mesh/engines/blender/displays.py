@@ -110,7 +110,7 @@ def _has_darker_movies(blender: Program, scene: str) -> bool:
 
 def _pq_display(blender: Program, scene: str) -> str:
     for display in blender.ask("equivalent_displays", scene=scene):
-        if _space_name(_png_codes(_probe(blender, "probe_png", scene, display=display))) == "pq":
+        if space_of_png(_probe(blender, "probe_png", scene, display=display)) == "pq":
             return str(display)
     return ""
 
@@ -121,10 +121,15 @@ def _probe(blender: Program, function: str, scene: str, **arguments: object) -> 
         return file.read(_MAX_PROBE_BYTES)
 
 
+def space_of_png(png: bytes) -> str:
+    """Return `ViewTransform.display_space` for an image that Blender has written."""
+    return _space_name(_png_codes(png))
+
+
 def _png_codes(png: bytes) -> tuple[int, int] | None:
     """Return the primaries and the transfer function in the chunk cICP."""
-    start = png.find(b"\0\0\0\4cICP")
-    return None if start < 0 else struct.unpack_from("2B", png, start + 8)
+    codes = png.partition(b"IDAT")[0].partition(b"\0\0\0\4cICP")[2][:2]
+    return (codes[0], codes[1]) if len(codes) == 2 else None
 
 
 def _space_name(codes: tuple[int, int] | None) -> str:

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from mesh.config.paths import Paths
-from mesh.engines.blender.displays import LINEAR_FILES, SceneDisplay
+from mesh.engines.blender.displays import LINEAR_FILES, SceneDisplay, space_of_png
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.settings import Options
 from mesh.engines.contract import Playback
@@ -21,7 +21,7 @@ from mesh.model.look import View
 from mesh.model.unfinished import unfinished
 from mesh.system import files as system_files
 
-_AGX_SINCE = (4, 0)
+_AGX_SINCE, _DISPLAYS_SINCE = (4, 0), (5, 0)
 _MAX_CACHED_TABLES = 16
 
 
@@ -30,7 +30,11 @@ def job_playback(options: Options, read: Callable[[str], bytes | None]) -> Playb
     default = View.AGX if options.saved_by >= _AGX_SINCE else View.FILMIC
     view = next((one for one in View if one.value == options.view.lower()), default)
     stored = stored_playback(read) or Playback(view=ViewTransform(view, options.exposure or 0.0))
-    return replace(stored, knows_display=True)
+    shown = stored.view
+    if shown.table and not shown.display_space and options.looked_by >= _DISPLAYS_SINCE:
+        # Release 0.5.0 has not recorded the display, but Blender has tagged the table with it.
+        shown = replace(shown, display_space=space_of_png(read(shown.table) or b""))
+    return replace(stored, view=shown, knows_display=True)
 
 
 def playback_files(

@@ -68,7 +68,7 @@ class MovieSession(Session):
             return self._encode(unit, images, control)
         colors = SegmentColors.merged([_colors_of(segment) for segment in inputs])
         if colors.reduced and not options.knows_colors:
-            control.warn(reduction_note(colors.reduced))
+            control.warn(str(reduction_note(colors.reduced)))  # a message cannot carry its marks
         mastering = options.mastering if colors.tags.is_hdr else None
         join(
             _deleted_after_use(one.file(self._name) for one in inputs),

@@ -101,7 +101,7 @@ class MovieSubmitter:
             *plan.wish.color_notes(plan.source),
         ):  # only those about the sound have paths
             text = without_folder(warning, str(sounds[0].parent)) if sounds else warning
-            self._node.feed(ReportWarning(movie, text))
+            self._node.feed(ReportWarning(movie, str(text)))
         return MovieJobs(segments, movie)
 
     def _plan(self, frames: FrameSource, request: MovieRequest, sounds: Sequence[Path]) -> MoviePlan:
