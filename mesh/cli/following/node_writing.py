@@ -140,10 +140,7 @@ class NodeWriting:
     def _frames_outcome(self, job: JobStatus) -> tuple[str, str] | None:
         if not (has_stopped_writing(job) or stopped_by(self._client, job) or is_held(self._client, job)):
             return None
-        for warning in scene_warnings(job):
-            if warning not in self._warnings:
-                self._warnings.add(warning)
-                click.echo(harmless(f"Warning from {warning}"), err=True)
+        self._report_warnings(job)
         # A frame does not count if one of its files was kept, though its other files are written.
         is_partial = job.state is JobState.DONE and job.frames_delivered < job.frames_done
         written = written_words(job, job.frames_delivered)
@@ -158,9 +155,17 @@ class NodeWriting:
             return "written", f"{text} It is {job.verdict}: {problem.message}"
         return "written", f"{text} {why_stopped(self._client, job)}".strip()
 
+    def _report_warnings(self, job: JobStatus) -> None:
+        for warning in scene_warnings(job):
+            if warning not in self._warnings:
+                self._warnings.add(warning)
+                click.echo(harmless(f"Warning from {warning}"), err=True)
+
     def _part_outcome(self, job: JobStatus) -> tuple[str, str] | None:
         is_old = job.delivery is DeliveryState.DELIVERED and job.outdated
         if job.delivery is DeliveryState.DELIVERED and (self._accepts_old or not is_old):
+            if job.movie:
+                self._report_warnings(job)
             if is_old:
                 click.echo(f"Note: {job.name} is outdated: {job.outdated}", err=True)
             return (
