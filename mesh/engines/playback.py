@@ -24,5 +24,5 @@ class Playback:
     """The size of the files, if a crop or a stereo layout makes it differ from that of the job's picture."""
     pixel_aspect: float = 0.0
     """The width of a pixel divided by its height, which many formats cannot store. 0 leaves it to the files."""
-    knows_display: bool = False
+    knows_display: bool = field(default=False, compare=False)
     """Whether a scan of this release sets `view.display_space`, so that an empty one means sRGB."""

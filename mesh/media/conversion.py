@@ -132,9 +132,8 @@ class SourceImage:
         if _goes_through_view(color, view):
             if (display := _display_of(view)) is None:
                 assert view.ocio is not None
-                raise UnknownDisplay(
-                    display=ocio.complete(view.ocio).display, config=Path(view.ocio.config).name, space=space
-                )
+                chosen = ocio.complete(view.ocio)
+                raise UnknownDisplay(view=chosen.view, display=chosen.display, space=space)
             values, color = self._displayed(values), display
         elif color.is_light:
             gain = 2**view.exposure

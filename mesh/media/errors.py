@@ -55,8 +55,8 @@ class NoToneMapping(MeshError):
 
 
 class UnknownDisplay(MeshError):
-    """The colour space of the display {display!r} in {config} is not known, so it cannot be converted to {space}. Choose a
-    display whose colour space has a standard name or interop ID, or leave out --colorspace."""
+    """The colour space of the view {view!r} on the display {display!r} is not known, so it cannot be converted to {space}. Choose a
+    view and a display whose colour space has a standard name or interop ID, or leave out --colorspace."""
 
     exit_code = ExitCode.USAGE
 

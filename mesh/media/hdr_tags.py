@@ -9,17 +9,20 @@ from __future__ import annotations
 import io
 import re
 import struct
+from dataclasses import replace
 from pathlib import Path
 
 from mesh.lazy.dataclasses import dataclass
 from mesh.media import matroska
 from mesh.media.codecs import Container, VideoCodec
 from mesh.media.errors import EncodingFailed
-from mesh.media.hdr_metadata import CHROMATICITY_STEPS, LightLevels, MasteringDisplay
+from mesh.media.hdr_metadata import CHROMATICITY_STEPS, LUMINANCE_STEPS, LightLevels, MasteringDisplay
 from mesh.media.matroska import element
 from mesh.media.quicktime import boxes
+from mesh.media.segment_colors import SegmentColors
 
 _HEADER_BYTES = 1 << 20
+_HLG_PEAK = 1000 * LUMINANCE_STEPS
 _HANDLER, _FILLER = "VideoHandler", "."
 _MATROSKA_ROOM = 200
 _COLOUR, _MAX_CLL, _MAX_FALL, _MASTERING, _RED_X = 0x55B0, 0x55BC, 0x55BD, 0x55D0, 0x55D1
@@ -33,6 +36,15 @@ _SAMPLE_TABLE = (b"minf", b"stbl", b"stsd", None)
 class HdrTags:
     mastering: MasteringDisplay | None = None
     levels: LightLevels | None = None
+
+    @classmethod
+    def of(cls, colors: SegmentColors, mastering: MasteringDisplay | None) -> HdrTags:
+        """Return the metadata for a movie with these colours, whose source names the display `mastering`."""
+        if colors.tags.is_pq:
+            return cls(mastering, colors.levels)
+        if colors.tags.is_hdr and mastering:
+            return cls(replace(mastering, max_luminance=min(mastering.max_luminance, _HLG_PEAK)))
+        return cls()
 
     def __bool__(self) -> bool:
         return bool(self.mastering or self.levels)

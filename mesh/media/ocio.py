@@ -26,7 +26,8 @@ _HDR_WHITE = HDR_WHITE_NITS / 100
 _ACES = "ocio://studio-config-v4.0.0_aces-v2.0_ocio-v2.5"
 """It is named in full, so that nodes with different versions of OpenColorIO tone-map the segments of a movie alike."""
 _SCENE = "ACES2065-1"
-_HDR_VIEW = ("Rec.2100-PQ - Display", "ACES 2.0 - HDR 1000 nits (Rec.2020)")
+_HDR_VIEW = ("Rec.2100-PQ - Display", "ACES 2.0 - HDR 2000 nits (Rec.2020)")
+"""Most HDR ends at 1000 nits, but Blender's images for such a view reach twice that."""
 _SDR_VIEW = ("sRGB - Display", "ACES 2.0 - SDR 100 nits (Rec.709)")
 _WIDE_SDR_VIEW = ("Display P3 - Display", "ACES 2.0 - SDR 100 nits (P3 D65)")
 

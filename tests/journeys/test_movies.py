@@ -209,7 +209,7 @@ def test_hdr_frames_give_a_review_movie_with_one_note_and_an_hdr_movie_with_its_
 
     assert "--preset h265" in refused.text
     assert review.text.count("tone-mapped") == 1, review.text
-    assert decoded(desk.folder / "hdr-review.mp4").mean() / 255 == pytest.approx(0.96, abs=0.02)
+    assert decoded(desk.folder / "hdr-review.mp4").mean() / 255 == pytest.approx(0.93, abs=0.03)
     info = MediaInfo.parse(desk.folder / "hdr.mp4").video_tracks[0]
     levels = info.maximum_content_light_level, info.maximum_frameaverage_light_level
     assert (info.transfer_characteristics, *(str(level).split()[0] for level in levels)) == (

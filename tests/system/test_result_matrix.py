@@ -123,7 +123,7 @@ def sources(tmp_path_factory):
 def aces_views(is_wide):
     ocio = pytest.importorskip("PyOpenColorIO")
     display, gamut = ("Display P3 - Display", "P3 D65") if is_wide else ("sRGB - Display", "Rec.709")
-    hdr = "Rec.2100-PQ - Display", "ACES 2.0 - HDR 1000 nits (Rec.2020)"
+    hdr = "Rec.2100-PQ - Display", "ACES 2.0 - HDR 2000 nits (Rec.2020)"
     steps = [
         ocio.DisplayViewTransform("ACES2065-1", *hdr, direction=ocio.TRANSFORM_DIR_INVERSE),
         ocio.DisplayViewTransform("ACES2065-1", display, f"ACES 2.0 - SDR 100 nits ({gamut})"),
@@ -151,7 +151,7 @@ def encoded(segments, path, settings, mastering=None, numbers=None):
             for images, segment in zip(segments, paths, strict=True)
         ]
     )
-    hdr = HdrTags(mastering, colors.levels if colors.tags.is_pq else None)
+    hdr = HdrTags.of(colors, mastering)
     join(paths, sum(map(len, segments)), None, path, settings, lambda _done: None, hdr=hdr)
     return path
 
@@ -282,7 +282,7 @@ def test_a_review_movie_and_previews_tone_map_hdr(space, tmp_path):
     large = replace(image, pixels=image.pixels.repeat(12, 0).repeat(12, 1)).shown(keep_alpha=False)
 
     grey, white, highlight, black = wanted[1, :, 1]
-    assert (black, grey, white, highlight) == pytest.approx((0, 0.49, 0.82, 0.99), abs=0.03)
+    assert (black, grey, white, highlight) == pytest.approx((0, 0.48, 0.79, 0.95), abs=0.03)
     for shown in (
         show_file(frame, "", PLAIN, tmp_path, 0, 0.0).colors,
         show_movie(master, 0.0).colors,

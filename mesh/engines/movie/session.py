@@ -69,7 +69,6 @@ class MovieSession(Session):
         colors = SegmentColors.merged([_colors_of(segment) for segment in inputs])
         if colors.reduced and not options.knows_colors:
             control.warn(str(reduction_note(colors.reduced)))  # a message cannot carry its marks
-        mastering = options.mastering if colors.tags.is_hdr else None
         join(
             _deleted_after_use(one.file(self._name) for one in inputs),
             options.count,
@@ -78,7 +77,7 @@ class MovieSession(Session):
             options.settings,
             lambda done: _report(unit, control, done / options.count),
             self._subtitles(options.subtitles) if options.subtitles else (),
-            HdrTags(mastering, colors.levels if colors.tags.is_pq else None),
+            HdrTags.of(colors, options.mastering),
         )
         return Files(unit, (File(self._name, self._target),))
 

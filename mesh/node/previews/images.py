@@ -15,6 +15,7 @@ from mesh.engines.contract import File
 from mesh.engines.display_protocol import IMAGE_FILE, ImageMade, MakeImage, MergeImages, holds_light
 from mesh.engines.payloads.finished import pack
 from mesh.errors import MeshError
+from mesh.model.builds import BLENDER
 from mesh.model.ids import JobId, NodeId
 from mesh.model.manifest import Manifest
 from mesh.model.previews import THUMBNAIL_SIDE
@@ -96,6 +97,8 @@ class FrameImages:
                 order = MakeImage(Picture(own.width, own.height, files=(name,)), (Unit(0, 0, 1),), options)
                 if holds_light(order.picture):
                     order = await self._with_view(order, job, scratch)
+                else:
+                    order = await self._with_display(order, job)
                 async with self._decoder.turn:
                     _checked(await self._decoder.ask(order, scratch, (IMAGE_FILE,)))
                 return _read_jpeg(scratch)
@@ -231,6 +234,8 @@ class FrameImages:
         order = MakeImage(picture, tuple(piece.unit for piece in pieces), request.options)
         if holds_light(picture) or self._manifest(job).is_progressive:
             order = await self._with_view(order, job, scratch)
+        else:
+            order = await self._with_display(order, job)
         async with self._decoder.turn:
             for name, piece in zip(order.files, pieces, strict=True):
                 await self._node.disk.get_file(piece.pixels, scratch / name, piece.size)
@@ -244,6 +249,15 @@ class FrameImages:
         return replace(
             order, view=playback.view if table else replace(playback.view, table=""), look=playback.look
         )
+
+    async def _with_display(self, order: MakeImage, job: JobId) -> MakeImage:
+        """Formats such as TIFF cannot state that a Blender scene's display is HDR. PNG can."""
+        manifest = self._manifest(job)
+        if manifest.engine == BLENDER and order.picture.files[0] != "*.png":
+            with suppress(PreviewFailed):  # nearly every display is sRGB
+                view = (await self._playbacks.of(job, manifest)).view
+                return replace(order, view=replace(order.view, display_space=view.display_space))
+        return order
 
     def _manifest(self, job: JobId) -> Manifest:
         manifest = self._node.core.scheduler.views.manifest(job)
