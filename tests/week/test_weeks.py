@@ -274,6 +274,10 @@ FILMS = {
         update(only="yard")
         update_after_pausing(shot="yard", then="undo")
         update_after_pausing(shot="yard", then="shorten")""",
+    "paused_job_has_only_the_frame_that_is_cut": """
+        update(only="hall")
+        retouch(path="out/hall/hall.0001.png")
+        update_after_pausing(shot="hall", then="shorten")""",
     "restored_backup": """
         update(only="yard")
         edit(name="yard")

@@ -53,7 +53,8 @@ class RenderChoice:
         recipe = self._records.recipe(older.job)
         if not (recipe and recipe.request and recipe.request.is_whole and states_whole_shot(work.job.scene)):
             return False
-        return not set(work.job.scene.frames).isdisjoint(parse_frames(older.frames))
+        # The job may have only some of the frames that were requested, such as those that were added.
+        return not set(work.job.scene.frames).isdisjoint(parse_frames(recipe.request.frames))
 
     def _left_by_move(self, work: ShotWork) -> Iterator[str]:
         """The paused jobs of the same scene whose project folder has been moved here. Nobody would ever resume them."""
