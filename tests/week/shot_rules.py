@@ -201,6 +201,12 @@ def _has_no_recipe(row: dict, jobs: Sequence[Job]) -> bool:
     return all(job.cancelled and not job.version for job in jobs) or (is_lost and row["version"] is None)
 
 
+def _plate_is_contested(model: Model, shot: str) -> bool:
+    """If two shots have the plate's name, an update of them all cancels the job that a comp alone would wait for."""
+    writers = (job for job in model.live if job.output and job.output.path(1) == f"{shot}/{PLATE}")
+    return len({name_of(job.request) for job in writers}) > 1
+
+
 def _last_claim(job: Job) -> int:
     return job.last_claims.get(job.output.pattern, 0)
 
@@ -216,7 +222,7 @@ def _agrees_with_update(studio: Studio, row: dict, jobs: Sequence[Job]) -> Itera
     if is_known or len(options) > 1 or not _is_plain(jobs):  # the model does not know whose options count
         return
     may_wait = jobs[-1].request.scene == "comp" or jobs[-1].after  # for a shot that is not planned here
-    if row["state"] == STALE and may_wait:
+    if may_wait and (row["state"] == STALE or _plate_is_contested(studio.model, jobs[-1].request.shot)):
         return
     if row["state"] == UNCHECKED and (_has_left_watched_file(studio, row, jobs) or _has_no_recipe(row, jobs)):
         return
