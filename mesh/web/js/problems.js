@@ -23,12 +23,12 @@ const ORDER = Object.keys(OUTLOOKS);
 export const isTrouble = (problem) => !problem.is_routine;
 
 /**
- * Capitalises a text, unless it starts with the name of a machine.
+ * Capitalises a text, unless it starts with the name of a machine or a file.
  * @param {string} text
  */
 export function asSentence(text) {
   const isName = farm.nodes.some(({ name }) => text.startsWith(name) && /^[ ,:]/.test(text.slice(name.length)));
-  return isName ? text : capitalised(text);
+  return isName || /^\S+[./\\]\w/.test(text) ? text : capitalised(text);
 }
 
 /** Returns the problems of `GET /v1/problems` that are not routine, in the same order. */
@@ -66,7 +66,9 @@ function concernsNetwork({ subject }) {
 export function drawProblem(problem, pageSubject) {
   const { kind, subject, short, sentence, fixes } = problem;
   const [tone, outlook] = OUTLOOKS[problem.outlook];
-  const name = subject.id !== pageSubject && [drawSubject(problem), ": "];
+  const isInTitle =
+    isTrouble(problem) && !["job", "machine"].includes(subject.kind) && short.endsWith(` ${subject.name}`);
+  const name = subject.id !== pageSubject && !isInTitle && [drawSubject(problem), ": "];
   const explanation = asSentence(sentence.endsWith(".") ? sentence : `${sentence}.`);
   const words = isTrouble(problem)
     ? [

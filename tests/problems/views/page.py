@@ -71,7 +71,8 @@ def shows(lab, machine, problem):
     assert answer["overview"] == ([] if problem.is_routine else [drawn])
     text = without_amounts(drawn["text"]).lower()
     assert without_amounts(problem.sentence).lower() in text
-    if problem.sentence.split()[0] in lab.farm.nodes:
+    first_word = problem.sentence.split()[0]
+    if first_word in lab.farm.nodes or "." in first_word.strip("."):
         assert without_amounts(problem.sentence) in without_amounts(drawn["text"]), "a name keeps its case"
     assert problem.is_routine or answer["state"] != "idle", "a machine with a problem is not green"
     assert problem.subject.name.lower() in drawn["text"].lower()

@@ -45,6 +45,8 @@ def shows(lab, machine, problem):
     assert any(_plain(line).startswith(_plain(problem.short)) for line in folded.lines), folded.lines
     assert problem.subject.kind == SubjectKind.FARM or problem.subject.name in folded.text
     assert _plain(problem.sentence).removesuffix(".") in _plain(unfolded.text)
+    first_word = problem.sentence.split()[0]
+    assert "." not in first_word.strip(".") or first_word[:8] in unfolded.text, "a file's name keeps its case"
     assert "`" not in unfolded.text
     for fix in problem.fixes:
         if fix.request:
