@@ -19,6 +19,7 @@ is encoded in one piece during the join.
     matroska          finds the elements of a Matroska header, and reads its crop
     frames            reads an image file
     truncation        finds an image file that ends early
+    movie_mastering   reads the mastering display of an HDR movie
     movie_damage      finds a movie that ends early or has holes
     conversion        converts a source's pixels to display colours
     light             converts between stored values and light

@@ -37,7 +37,7 @@ def dcp_space(name: str | None) -> OutputSpace | None:
     space = output_space(name)
     if space is not None and space.is_hdr:
         reason = marked(
-            "a DCP has no HDR. Use --colorspace display-p3, which tone-maps an HDR source for the cinema"
+            "a DCP has no HDR. {@cinema-colors:Use --colorspace display-p3}, which tone-maps an HDR source for the cinema"
         )
         raise BadPackageRequest(reason=reason)
     return DCP_SPACES[-1] if space is OutputSpace.SOURCE else space
@@ -47,7 +47,7 @@ def imf_space(name: str | None, model: ColorModel) -> OutputSpace | None:
     space = output_space(name)
     if space is OutputSpace.SOURCE:
         reason = marked(
-            "the colour space of its frames is not known in advance. Name the result, as in --colorspace pq"
+            "the colour space of its frames is not known in advance. {@name-colors:Name the result, as in --colorspace pq}"
         )
     elif space is OutputSpace.DISPLAY_P3:
         reason = marked(

@@ -12,6 +12,7 @@ from typing import NamedTuple
 from mesh.errors import Mistakes, marked
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.hdr_metadata import MasteringDisplay
+from mesh.media.output_spaces import OutputSpace
 from mesh.media.subtitles.cues import track_title
 from mesh.packages import standards
 from mesh.packages.color_choices import dcp_space, imf_space, mastering_display
@@ -89,6 +90,10 @@ class DcpSettings:
             colorspace=space,
         )
 
+    def check_colors(self) -> None:
+        """Refuse what no source could make valid."""
+        dcp_space(self.colorspace)
+
     @classmethod
     def of(cls, frames: FrameFormat) -> DcpSettings:
         """Return the settings that result in this format."""
@@ -155,6 +160,11 @@ class ImfSettings:
             colorspace=space,
             mastering=mastering,
         )
+
+    def check_colors(self) -> None:
+        """Refuse what no source could make valid."""
+        name = OutputSpace.PQ if self.colorspace == OutputSpace.SOURCE else self.colorspace
+        mastering_display(self.mastering_display, imf_space(name, ColorModel(self.color or ColorModel.RGB)))
 
     @classmethod
     def of(cls, frames: FrameFormat) -> ImfSettings:

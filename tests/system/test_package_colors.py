@@ -11,6 +11,8 @@ import numpy as np
 import pytest
 from pymediainfo import MediaInfo
 
+from mesh.jobs.kinds.package.checking import check_package
+from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.media.description import NO_OVERRIDES, SourceOverrides
 from mesh.media.frames import read_frame
 from mesh.media.settings import ViewTransform
@@ -131,3 +133,14 @@ def test_other_programs_find_the_mastering_display(sources, tmp_path):
     ]
     assert list(map(float, numbers)) == list(charts.P3)
     assert (Fraction(stated["max_luminance"]), Fraction(stated["min_luminance"])) == (4000, Fraction(5, 1000))
+
+
+def test_a_package_keeps_the_mastering_display_of_an_hdr10_movie(tmp_path):
+    stated = "master-display=G(13250,34500)B(7500,3000)R(34000,16000)WP(15635,16450)L(40000000,50)"
+    tags = "-pix_fmt yuv420p10le -color_primaries bt2020 -color_trc smpte2084 -colorspace bt2020nc"
+    source = ("-f", "lavfi", "-i", "color=gray:s=64x64:r=24", "-frames", 1, *tags.split())
+    ffmpeg(*source, "-c:v", "libx265", "-x265-params", f"{stated}:log-level=none", tmp_path / "a.mp4")
+    request = PackageRequest(tmp_path / "a.mp4", tmp_path / "imf", ImfSettings(colorspace="source"))
+    assert "PQ in BT.2020 for a P3-D65 display of 0.005 to 4000 nits" in str(
+        check_package(request, None).plan.format
+    )

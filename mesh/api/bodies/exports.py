@@ -9,6 +9,8 @@ from mesh.api.convert import Json
 from mesh.api.terms import JobTerms
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.description import NO_OVERRIDES, SourceOverrides
+from mesh.media.output_spaces import OutputSpace
+from mesh.media.settings import ViewTransform
 from mesh.media.subtitles.request import NO_SUBTITLES, SubtitleRequest
 from mesh.model.look import Look
 
@@ -58,6 +60,12 @@ class PackageExportRequest:
     """2 for stereo, or 6 for 5.1."""
     timed_text: SubtitleRequest = NO_SUBTITLES
     """Subtitles and captions. The ID of an upload takes the place of each path, and it is deleted like that of the sound."""
+    colorspace: OutputSpace | None = None
+    """As for `mesh package --colorspace`."""
+    mastering_display: str = ""
+    """As for `mesh package --mastering-display`."""
+
+    OMITTED_IF_EMPTY = ("colorspace", "mastering_display")
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,6 +82,10 @@ class ShotPackageRequest:
     recipe: str = ""
     update: bool = False
     """As in `Destination`."""
+    scene_view: ViewTransform | None = None
+    """Only its display counts. That is for frames that a release up to 0.5.0 has rendered, whose job does not record it."""
+
+    OMITTED_IF_EMPTY = ("scene_view",)
 
 
 @dataclass(frozen=True, slots=True)

@@ -164,8 +164,7 @@ class NodeWriting:
     def _part_outcome(self, job: JobStatus) -> tuple[str, str] | None:
         is_old = job.delivery is DeliveryState.DELIVERED and job.outdated
         if job.delivery is DeliveryState.DELIVERED and (self._accepts_old or not is_old):
-            if job.movie:
-                self._report_warnings(job)
+            self._report_warnings(job)
             if is_old:
                 click.echo(f"Note: {job.name} is outdated: {job.outdated}", err=True)
             return (

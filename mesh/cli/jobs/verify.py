@@ -15,6 +15,7 @@ from mesh.cli.shared.common import json_option, print_json
 from mesh.cli.shared.misuse import MeshCommand
 from mesh.cli.shared.volume_paths import VolumePath
 from mesh.errors import ExitCode
+from mesh.media.output_spaces import OutputSpace
 from mesh.model.words import percent, plural, size
 from mesh.packages import verifying
 from mesh.packages.verifying.findings import Verification
@@ -80,6 +81,8 @@ def _print(folder: Path, result: Verification) -> None:
             click.echo(f"{click.style(title, fg=color)} ({finding.check}): {finding}.")
     for reason in result.skipped:
         click.echo(f"Note: {reason}")
+    if result.colors and result.colors.colorspace != OutputSpace.REC709:
+        click.echo(f"Colours: {result.colors.text}.")
     counts = f"{plural(len(result.errors), 'error')}, {plural(len(result.warnings), 'warning')}"
     if result.frames:
         counts += f", {plural(result.frames, 'frame')} of at most {result.peak_bit_rate / 1e6:.1f} Mbit/s"

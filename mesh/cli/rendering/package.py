@@ -70,6 +70,7 @@ def package(source: str, **given: Any) -> None:
     Examples:
       mesh package renders --dcp film_dcp --fps 24 --sound mix.wav --title "My Film"
       mesh package master.mov --imf film_imf --color ycbcr --bit-rate 150
+      mesh package hdr-frames --imf film_hdr --fps 24 --colorspace pq-p3 --bits 12
       mesh package renders --imf film_v2 --supplement-to film_imf
     """
     request = read_request(source, given, look_of(JobSpec(**{name: given[name] for name in VIEW_FIELDS})))
@@ -84,6 +85,8 @@ def package(source: str, **given: Any) -> None:
             checked = checked or _checked(request, client)
             warn_if_not_final(client, checked.source)
             report_source(checked.source, [*checked.sounds, checked.subtitles])
+            for note in checked.color_notes:
+                click.echo(f"Note: {note}.", err=True)
             printer.planned(checked)
             try:
                 printer.written(build_package(client, checked, printer.progress))

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 
 from mesh.control.client import Client
 from mesh.jobs.kinds.package.checking import check_package
@@ -19,4 +20,6 @@ def make_package(
 
     If this is interrupted, the nodes continue to encode, and a later call with the same request uses their results.
     """
-    return build_package(client, check_package(request, client, variables=os.environ), progress)
+    checked = check_package(request, client, variables=os.environ)
+    report = build_package(client, checked, progress)
+    return replace(report, warnings=(*report.warnings, *(f"{note}." for note in checked.color_notes)))

@@ -11,7 +11,7 @@ from mesh.engines.movie_options import frame_name
 from mesh.engines.payloads.source_frames import read_input
 from mesh.media.conversion import SourceImage, in_scene
 from mesh.media.description import NO_OVERRIDES
-from mesh.media.errors import MixedFrameSizes
+from mesh.media.errors import MixedFrameSizes, NoToneMapping
 from mesh.media.frames import read_frame
 from mesh.model.units import Unit
 from mesh.packages.encoding.frames import FrameEncoder, fingerprint
@@ -81,5 +81,5 @@ class Jpeg2000Session(Session):
             return source
         try:
             return self._encoder.encode(image)
-        except NoJpeg2000Encoder as error:
+        except (NoJpeg2000Encoder, NoToneMapping) as error:
             raise FailedHere(reason=str(error)) from error

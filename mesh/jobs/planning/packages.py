@@ -14,6 +14,7 @@ from mesh.jobs.planning.movies import planned_source
 from mesh.jobs.planning.plan import PlannedJob, PlannedPackage
 from mesh.jobs.results.destination import check_within
 from mesh.jobs.spec.job_spec import BadSpec
+from mesh.media.settings import ViewTransform
 from mesh.media.subtitles.reading import read_tracks
 from mesh.media.subtitles.request import SubtitleUse
 from mesh.packages.errors import BadPackageRequest
@@ -36,7 +37,7 @@ def with_package(job: PlannedJob, caller: Caller) -> PlannedJob:
 
 
 def checked_package(job: PlannedJob) -> PlannedJob:
-    """Return the job with notes on its package's sound. Raises every validation error.
+    """Return the job with notes on its package's sound and colours. Raises every validation error.
 
     If the scene does not exist yet, the node checks the rest when it does.
     """
@@ -64,12 +65,19 @@ def checked_package(job: PlannedJob) -> PlannedJob:
     if job.scene.prepared is None:
         check_output(request)
         request.metadata.check(is_imf=request.is_imf)
+        request.settings.check_colors()
         read_tracks(request.timed_text, SubtitleUse.IMF if request.is_imf else SubtitleUse.DCP)
         return job
-    checked = check_package(request, None, planned=planned_source(job, job.scene.prepared))
+    source = planned_source(job, job.scene.prepared)
+    checked = check_package(request, None, planned=source)
+    if source.view.display_space:
+        display = ViewTransform(display_space=source.view.display_space, mastering=source.view.mastering)
+        job = replace(
+            job, package=replace(job.package, request=replace(job.package.request, scene_view=display))
+        )
     tracks: list[SoundSource | SubtitlePlan] = [*checked.sounds, checked.subtitles]
     texts = [
         text for one in tracks if one.summary for text in (f"the package has {one.summary}", *one.warnings)
     ]
-    notes = (PlanNote(NoteKind.MOVIE, text, job.name) for text in texts)
+    notes = (PlanNote(NoteKind.MOVIE, text, job.name) for text in (*texts, *checked.color_notes))
     return replace(job, notes=(*job.notes, *(note for note in notes if note not in job.notes)))

@@ -31,6 +31,7 @@ from mesh.jobs.results.shots import path_from_output
 from mesh.jobs.spec.job_spec import SHARED, JobSpec, is_built_in_config
 from mesh.jobs.spec.options import FIELDS
 from mesh.jobs.spec.parts import overrides_of
+from mesh.media.output_spaces import OutputSpace, space_of_name
 from mesh.model.frames import format_frames
 from mesh.model.litter import has_litter
 from mesh.model.progressive import Progressive
@@ -139,7 +140,7 @@ def part_recipe(job: PlannedJob, output: Path, records: Records) -> JobRecipe:
         named += [(f"--{flag} {os.path.basename(file)}", file) for file in files if is_path]
         options[flag] = [*options.get(flag, ()), count if is_path else text]
     path = real_file(output.absolute())
-    fault = "" if is_package else _movie_fault(job)
+    fault = _package_fault(job) if is_package else _movie_fault(job)
     return JobRecipe(
         os.path.basename(path),
         options,
@@ -154,10 +155,28 @@ def _movie_fault(job: PlannedJob) -> str:
     scene, spec = job.scene, job.spec
     if spec.source_colorspace:
         return "an earlier release has clipped its HDR frames" if names_hdr(overrides_of(spec)) else ""
+    return _scene_fault(scene, FaultCondition.UNTAGGED_DISPLAY if spec.movie else FaultCondition.OWN_MOVIE)
+
+
+def _package_fault(job: PlannedJob) -> str:
+    """The same for its package. A supplement keeps the colours of its original, so it has none."""
+    given = {flag: text for flag, text, _ in _package_options(job)}
+    if "supplement-to" in given:
+        return ""
+    if name := given.get("source-colorspace"):
+        own = space_of_name(name) or OutputSpace.REC709
+        is_clipped = own.is_hdr or ("dcp" in given and own is not OutputSpace.REC709)
+        return "an earlier release has clipped its colours to BT.709" if is_clipped else ""
+    return _scene_fault(
+        job.scene, FaultCondition.WIDE_DISPLAY if "dcp" in given else FaultCondition.UNTAGGED_DISPLAY
+    )
+
+
+def _scene_fault(scene: InspectedScene, condition: FaultCondition) -> str:
     faults = (
         scene.prepared.plan.earlier_faults if scene.prepared else scene.known and scene.known.earlier_faults
     )
-    return (faults or {}).get(FaultCondition.UNTAGGED_DISPLAY if spec.movie else FaultCondition.OWN_MOVIE, "")
+    return (faults or {}).get(condition, "")
 
 
 def _movie_options(spec: JobSpec) -> Iterator[tuple[str, str, bool]]:

@@ -36,7 +36,7 @@ _CHANNELS = {"stereo": 2, "5.1": 6}
 _KINDS = dict.fromkeys((*standards.DCP_CONTENT_KINDS, *standards.IMF_CONTENT_KINDS))
 _TEXTS = ("title", "issuer", "content_kind", "version_label", "annotation", *IMF_ANNOTATIONS)
 _DCP_ONLY = ("container", "source_gamma")
-_IMF_ONLY = ("color", "bits", "lossless", "main_level", "sub_level", "profile", "psnr")
+_IMF_ONLY = ("color", "bits", "lossless", "main_level", "sub_level", "profile", "psnr", "mastering_display")
 
 
 def _option(flags: str, help_text: str, **details: Any) -> Key:
@@ -133,6 +133,12 @@ SECTIONS = {
             read=AnyCase((ColorModel.RGB, ColorModel.YCBCR)),
         ),
         _option("--bits", "Bits per component. Default: 10.", read=AnyCase((10, 12))),
+        _option(
+            "--mastering-display",
+            "For PQ: the primaries, the peak in nits and optionally the black level of the monitor that you graded on, "
+            "such as p3,1000,0.005. Default: that of the source, or else p3,1000.",
+            metavar="DISPLAY",
+        ),
         _option("--lossless", "Compress without loss, and without a bit rate limit.", read=bool),
         _option(
             "--main-level", "The JPEG 2000 main level. Default: the lowest possible.", read=int, metavar="N"
@@ -263,6 +269,7 @@ def _dcp_settings(given: dict[str, Any]) -> DcpSettings:
         fit=given["fit"] and FrameFit(given["fit"]),
         gamma=given["source_gamma"] and SourceGamma(given["source_gamma"]),
         megabits=given["bit_rate"],
+        colorspace=given["colorspace"],
     )
 
 
@@ -281,6 +288,8 @@ def _imf_settings(given: dict[str, Any]) -> ImfSettings:
         profile=given["profile"],
         psnr=given["psnr"],
         megabits=given["bit_rate"],
+        colorspace=given["colorspace"],
+        mastering_display=given["mastering_display"],
     )
 
 

@@ -39,7 +39,9 @@ _ONLY = (1,)
 def submit_package(client: ApiClient, owners: Owners, new: NewPackage) -> DeliveryRecord:
     """Check the request, submit the encoding job, and return its destination."""
     request = request_of(new.shot, new.request)
-    checked = check_package(request, client, planned=job_frames(client, new.shot, is_new=True))
+    checked = check_package(
+        request, client, planned=job_frames(client, new.shot, is_new=True), scene_view=new.request.scene_view
+    )
     check_look(request.look, checked.source.picture.files)
     output = Path(real_path(request.output))
     parent = locate(Destination(os.path.join(output.parent, ""), within=new.request.within), "package", 1, ())
@@ -95,7 +97,7 @@ def write_package(client: ApiClient, record: DeliveryRecord, report: Callable[[E
     frames = format_frames(manifest.inputs.frames)
     texts = replace(request.timed_text, subtitle_start=order.subtitle_start)
     request = replace(request, output=output, overwrite=overwrite, frames=frames, timed_text=texts)
-    checked = check_package(request, client)
+    checked = check_package(request, client, scene_view=order.request.scene_view)
     wanted = encoding_options(checked)
     if unpack(type(wanted), manifest.options, manifest.engine) != wanted:
         raise BadPackageRequest(reason="its frames were encoded with other settings. Submit the shot again")

@@ -118,7 +118,7 @@ class _Exporter:
         find = self._shot_frames if self._task.is_whole_shot else job_frames
         checked = check_package(request, self._client, self._read_sound, read_subtitles, find_frames=find)
         check_look(unused_look(checked.source, request.look), checked.source.picture.files)
-        self.report("Submitting the frames for encoding.", *checked.warnings)
+        self.report("Submitting the frames for encoding.", *checked.warnings, *checked.color_notes)
         made = build_package(
             self._client,
             checked,
@@ -204,13 +204,25 @@ class _Exporter:
 
 def _package_settings(given: PackageExportRequest) -> DcpSettings | ImfSettings:
     if given.standard is PackageStandard.DCP:
-        return DcpSettings(given.resolution.lower() or None, given.container or None, megabits=given.bit_rate)
+        if given.mastering_display:
+            raise BadPackageRequest(reason="only IMF has a mastering display. Leave it out for a DCP")
+        return DcpSettings(
+            given.resolution.lower() or None,
+            given.container or None,
+            megabits=given.bit_rate,
+            colorspace=given.colorspace,
+        )
     if given.container:
         raise BadPackageRequest(reason="only a DCP has a container. Leave it out for IMF")
     size = re.fullmatch(r"([1-9][0-9]{0,4})[xX]([1-9][0-9]{0,4})", given.resolution)
     if given.resolution and size is None:
         raise BadPackageRequest(reason="the resolution of IMF must be a size such as 1920x1080")
-    return ImfSettings((int(size[1]), int(size[2])) if size else None, megabits=given.bit_rate)
+    return ImfSettings(
+        (int(size[1]), int(size[2])) if size else None,
+        megabits=given.bit_rate,
+        colorspace=given.colorspace,
+        mastering_display=given.mastering_display or None,
+    )
 
 
 def _chunks(file: Path) -> Iterator[bytes]:

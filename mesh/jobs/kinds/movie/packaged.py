@@ -12,13 +12,18 @@ from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan, place_tracks
 from mesh.jobs.results.collection import select_frames
 from mesh.media.bare_streams import write_flac
+from mesh.media.light import holding_space
+from mesh.media.output_spaces import OutputSpace, widest
+from mesh.media.settings import ViewTransform
 from mesh.media.sound.speakers import LT, RT, C, L, R, SoundLayout, Speaker, named_speakers
 from mesh.media.subtitles.request import NO_SUBTITLES
 from mesh.model.frames import MAX_FRAMES
 from mesh.model.traits import Picture
-from mesh.packages.decoding import viewable_picture
+from mesh.packages.color_systems import picture_color
+from mesh.packages.decoding import cinema_gamut, viewable_picture
 from mesh.packages.reading.descriptors import stored_descriptor
 from mesh.packages.reading.package import read_package
+from mesh.packages.reading.track_files import TrackFile
 from mesh.packages.subtitle_tracks import subtitle_tracks
 from mesh.scenes.pack import SceneFile as LocalFile
 
@@ -48,9 +53,24 @@ class PackageSource:
             select_frames(name, every, frames) if frames else every,
             Picture(*sizes.pop()),
             chosen.rate,
+            self._view(list(tracks.values())),
             files=self._files({one.path for one in tracks.values()}),
             package=PackagedFrames(len(package.folders), str(chosen.id)),
             whole=(1, chosen.duration),
+        )
+
+    def _view(self, tracks: Sequence[TrackFile]) -> ViewTransform:
+        """Return a view that names the package's colour space, unless that is BT.709."""
+        pictures = list(map(viewable_picture, tracks))
+        if self._playlist.is_imf:
+            space = widest([holding_space(picture_color(picture)) for picture in pictures])
+        else:
+            space = cinema_gamut(next(self._package.frames(self._playlist)))
+        if space is OutputSpace.REC709:
+            return ViewTransform()
+        display = pictures[0].mastering
+        return ViewTransform(
+            display_space=space.value, mastering=display if display and display.is_valid else None
         )
 
     def _files(self, pictures: set[Path]) -> tuple[LocalFile, ...]:

@@ -2,7 +2,8 @@
 
 request.py    what the user asks for
 checking.py   the checks that come before any work, and the plan that results from them
-sounds.py     the sound tracks of that plan
+colors.py     the colour space of that plan
+sounds.py     its sound tracks
 subtitles.py  its subtitles and captions
 encoding.py   submits the job that encodes the frames, or finds it again
 results.py    reads that job's frames in order

@@ -5,7 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import astuple, replace
+from dataclasses import fields, replace
 from fractions import Fraction
 from itertools import accumulate, pairwise
 from pathlib import Path
@@ -17,6 +17,7 @@ from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.kinds.movie.looks import NO_VARIABLES, check_colorspace, with_look
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames, names_images
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
+from mesh.jobs.kinds.package.colors import check_supplement, is_hdr, reduction_note, with_colors
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.kinds.package.sounds import (
     SoundReader,
@@ -29,11 +30,14 @@ from mesh.jobs.kinds.package.staging import check_output
 from mesh.jobs.kinds.package.subtitles import plan_subtitles
 from mesh.jobs.results.collection import select_frames
 from mesh.lazy.dataclasses import dataclass
+from mesh.media.color_spaces import HDR
 from mesh.media.description import SourceOverrides
+from mesh.media.settings import ViewTransform
 from mesh.media.subtitles.reading import read_tracks
 from mesh.media.subtitles.request import SubtitleReader
 from mesh.model.frames import MAX_FRAMES
 from mesh.model.traits import Picture
+from mesh.packages.color_choices import output_space
 from mesh.packages.errors import BadPackageRequest
 from mesh.packages.frame_format import FrameFormat
 from mesh.packages.reading.package import read_package
@@ -73,6 +77,13 @@ class CheckedPackage:
     subtitles: SubtitlePlan
 
     @property
+    def color_notes(self) -> tuple[str, ...]:
+        """They are apart from `warnings`, which a shot's package repeats each time that it is written."""
+        is_viewed = self.source.has_chosen_view and is_hdr(self.source)
+        note = "" if is_viewed else reduction_note(self.request, self.source.own_space, self.plan.format)
+        return (note,) if note else ()
+
+    @property
     def warnings(self) -> tuple[str, ...]:
         sounds = (text for one in self.sounds for text in one.warnings)
         return (*self.source.warnings, *sounds, *self.subtitles.warnings)
@@ -87,9 +98,10 @@ def check_package(
     planned: FrameSource | None = None,
     variables: Mapping[str, str] = NO_VARIABLES,
     find_frames: FrameFinder = job_frames,
+    scene_view: ViewTransform | None = None,
 ) -> CheckedPackage:
     """`client` is needed only if the source is a job, or `planned` if that job is not submitted yet.
-    `variables` are those of the user, for an OpenColorIO configuration.
+    `variables` are those of the user, for an OpenColorIO configuration. `scene_view` is for `FrameSource.for_display`.
 
     Raises as many validation errors together as it can.
     """
@@ -100,7 +112,7 @@ def check_package(
         request.metadata.check(is_imf=request.is_imf)
     with mistakes, _reworded():
         source, movie = _find_source(request, client, planned, find_frames)
-        source = _with_options(source, request, variables)
+        source = _with_options(source.for_display(scene_view), request, variables)
         source.check()
         original = _read_original(request)
         frames = _frame_format(request, source, original)
@@ -171,7 +183,7 @@ def _with_options(source: FrameSource, request: PackageRequest, variables: Mappi
     if source.job or (
         source.files and not source.descriptions
     ):  # the planner checks a job that is not submitted yet
-        check_colorspace(request.overrides, look)
+        check_colorspace(request.overrides, look, output_space(request.settings.colorspace))
     return source
 
 
@@ -179,6 +191,7 @@ def _movie_frames(path: Path, frames: str, overrides: SourceOverrides) -> tuple[
     """A movie's frames are numbered from 1."""
     require_pyav(path)
     from mesh.media.movie_frames import read_timeline
+    from mesh.media.movie_mastering import read_mastering
 
     movie = read_timeline(path, overrides)
     if movie.frames > MAX_FRAMES:
@@ -194,6 +207,7 @@ def _movie_frames(path: Path, frames: str, overrides: SourceOverrides) -> tuple[
         chosen,
         Picture(*movie.picture.size),
         movie.rate,
+        ViewTransform(mastering=read_mastering(path) if movie.picture.color in HDR else None),
         files=(file,),
         descriptions=(movie.picture,),
         whole=(1, movie.frames),
@@ -225,12 +239,14 @@ def _frame_format(request: PackageRequest, source: FrameSource, original: Origin
                     name=source.name,
                 )
             )
-        return request.settings.frame_format(size, Fraction(rate))
+        return with_colors(request.settings, source).frame_format(size, Fraction(rate))
     frames = original.format
+    check_supplement(request.settings, source, frames)
     same = request.settings.of(frames)
-    choices = zip((request.rate, *astuple(request.settings)), (frames.rate, *astuple(same)), strict=True)
+    names = [field.name for field in fields(same) if field.name not in ("colorspace", "mastering_display")]
+    choices = [(getattr(request.settings, name), getattr(same, name)) for name in names]
     if (
-        any(given not in (None, kept) for given, kept in choices)
+        any(given not in (None, kept) for given, kept in [(request.rate, frames.rate), *choices])
         or same.frame_format(size, frames.rate) != frames
     ):
         raise BadPackageRequest(

@@ -22,8 +22,10 @@ from mesh.engines.jpeg2000_options import (
 from mesh.engines.options import pack
 from mesh.engines.registry import engine
 from mesh.jobs.files.sending import Progress, store_scene
+from mesh.jobs.kinds.movie.colors import names_hdr
 from mesh.jobs.kinds.movie.submitting import view_files, written_file
 from mesh.jobs.kinds.package.checking import CheckedPackage
+from mesh.jobs.kinds.package.colors import is_hdr
 from mesh.jobs.submission import find_build, submitter
 from mesh.model.inputs import Inputs
 from mesh.model.kinds import Kind
@@ -49,6 +51,9 @@ def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
         extension=source.picture.files[0][1:] if source.files and not movie else "",
         movie=excerpt,
         source=source.job_overrides(is_deep=True),
+        is_tone_mapped=checked.plan.format.colorspace is None
+        and is_hdr(source)
+        and not names_hdr(source.overrides),
     )
 
 

@@ -12,6 +12,7 @@ from mesh.api.client import ApiClient
 from mesh.api.errors import RefusedByNode
 from mesh.errors import MeshError
 from mesh.jobs.kinds.package.checking import CheckedPackage
+from mesh.jobs.kinds.package.colors import measured_warnings
 from mesh.jobs.kinds.package.encoding import encoding_options, submit_encoding
 from mesh.jobs.kinds.package.results import OrderedFrames
 from mesh.jobs.kinds.package.staging import Staging, check_output, staging
@@ -123,6 +124,7 @@ def build_package(
     warnings = [str(one) for one in verification.warnings if not one.file.startswith(os.pardir)]
     if checked.original and not written.shared_frames:
         warnings.append(_ALL_CHANGED)
+    warnings += measured_warnings(request, checked.plan.format, written)
     return PackageReport(
         stage.output,
         str(written.playlist),

@@ -19,6 +19,16 @@ export async function makeArchive(job) {
   showExports(await startExport("archives", { job: job.job }));
 }
 
+/** @type {[colorspace: string, text: string][]} */
+const PACKAGE_COLOR_SPACES = [
+  ["", "Usual: BT.709 for IMF, and that of the frames for a DCP"],
+  ["source", "The same as the frames"],
+  ["rec2020", "BT.2020"],
+  ["pq-p3", "HDR for IMF: PQ in P3"],
+  ["pq", "HDR for IMF: PQ in BT.2020"],
+  ["hlg", "HDR for IMF: HLG"],
+];
+
 /** @param {Api.JobStatus} job */
 export function canPackage(job) {
   return (
@@ -42,6 +52,7 @@ export function makePackage(job) {
         ["imf 1920x1080", "IMF, 1920 × 1080"],
         ["imf 3840x2160", "IMF, 3840 × 2160"],
       ]),
+      choiceField("colorspace", "Colour space", PACKAGE_COLOR_SPACES),
       textField("title", "Title", "Leave it empty for the job's name."),
       textField("frames", "Frames", "A range without gaps, such as 1-48. Leave it empty for all frames."),
       textField("fps", "Frame rate", "Such as 24. Leave it empty for the scene's rate."),
@@ -61,7 +72,8 @@ export function makePackage(job) {
 async function requestPackage(job, form) {
   const [standard, resolution] = textOf(form, "format").split(" ");
   const [title, frames, fps, language] = ["title", "frames", "fps", "language"].map((name) => textOf(form, name));
-  const request = { job: job.job, standard, resolution, title, frames, fps, language };
+  const colorspace = textOf(form, "colorspace") || undefined;
+  const request = { job: job.job, standard, resolution, colorspace, title, frames, fps, language };
   try {
     showExports(
       await withTracks(form, (tracks) => startExport("packages", { ...request, ...tracks }, wholeShotQuery(job))),

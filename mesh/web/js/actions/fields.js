@@ -80,6 +80,8 @@ export const MOVIE_WORDS = {
   "any-size-preset": "choose WebM or ProRes 4444",
   "deep-preset": "Choose H.265, ProRes or DNxHR",
   "ordinary-colors": "leave the field “Colour space” as it was",
+  "cinema-colors": "Choose the same colour space as the frames",
+  "name-colors": "Choose the result in the field “Colour space”",
   "check-timing": "or check the frame rate and the frames",
   "mix-down": "Export it as 5.1",
   "channel-order": "the field “Channel order”",

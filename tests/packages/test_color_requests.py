@@ -1,0 +1,177 @@
+"""Which colours a package gets for each source and request, and what the user is told."""
+
+from dataclasses import replace
+from fractions import Fraction
+from types import SimpleNamespace
+
+import pytest
+
+from mesh.api.bodies.exports import ShotPackageRequest
+from mesh.engines.earlier_faults import FaultCondition
+from mesh.jobs.kinds.movie.packaged import PackageSource
+from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.package.checking import check_package
+from mesh.jobs.kinds.package.colors import measured_warnings
+from mesh.jobs.kinds.package.encoding import encoding_options
+from mesh.jobs.planning.shot_recipes import _package_fault
+from mesh.jobs.spec.package_values import request_of
+from mesh.media.settings import ViewTransform
+from mesh.model.extensible import features_of
+from mesh.model.features import Feature
+from mesh.model.traits import Picture
+from mesh.packages.color_choices import parse_mastering
+from mesh.packages.encoding.frames import FrameEncoder
+from mesh.packages.errors import BadPackageRequest
+from mesh.packages.settings import ImfSettings
+from tests.packages.test_colors import PQ, encoded, image, lit
+from tests.support.charts import SIZE, write_image
+from tests.support.packages import Packager
+from tests.support.wide_charts import DISPLAYS, SDR_PATCHES, picture
+
+TEMPLATE = FrameSource("shot", range(1, 25), Picture(*SIZE, files=("*.png",)), Fraction(24))
+"""A job that does not know its colours."""
+
+
+def scene(display, mastering=None):
+    return replace(
+        TEMPLATE, view=ViewTransform(display_space=display, mastering=mastering), knows_display=True
+    )
+
+
+def checked(source, kind, options, folder):
+    request = ShotPackageRequest((f"{kind}={folder / 'new'}", "fps=24", *options.split()))
+    if isinstance(source, FrameSource):
+        return check_package(request_of("", request), None, planned=source)
+    first = write_image(folder / "frames/a.1.png", picture(SDR_PATCHES), tags=DISPLAYS[source].tags)
+    for number in range(2, 25 if kind == "dcp" else 2):
+        first.with_name(f"a.{number}.png").write_bytes(first.read_bytes())
+    return check_package(request_of(str(first.parent), request), None)
+
+
+@pytest.mark.parametrize(
+    ("source", "kind", "options", "result", "note"),
+    [
+        (scene("display-p3"), "dcp", "", "display-p3", ""),
+        (scene("display-p3"), "imf", "", "rec709", "add --colorspace rec2020"),
+        ("pq", "imf", "", "rec709", "add --colorspace pq"),
+        ("display-p3", "dcp", "", "display-p3", ""),
+        ("rec2020", "dcp", "", "rec2020", ""),
+        ("display-p3", "dcp", "colorspace=rec709", "rec709", ""),
+        (scene("pq"), "dcp", "", "display-p3", "tone-mapped to P3"),
+        ("display-p3", "imf", "", "rec709", "clips them to BT.709. To keep them, add --colorspace rec2020"),
+        ("display-p3", "imf", "colorspace=source", "rec2020", ""),
+        (
+            scene("pq-p3"),
+            "imf",
+            "",
+            "rec709",
+            "tone-maps them to BT.709. To keep them, add --colorspace pq-p3",
+        ),
+        (scene("pq-p3"), "imf", "color=ycbcr", "rec709", "add --colorspace pq"),
+        (scene("pq-p3"), "imf", "colorspace=source", "pq-p3", ""),
+        (scene("pq-p3"), "imf", "colorspace=source color=ycbcr", "pq", ""),
+        (scene("hlg"), "imf", "colorspace=source", "hlg", ""),
+        (scene("hlg"), "imf", "colorspace=rec709", "rec709", ""),
+    ],
+)
+def test_the_colours_of_a_wide_source(source, kind, options, result, note, tmp_path):
+    package = checked(source, kind, options, tmp_path)
+    assert (package.plan.format.colorspace or "rec709") == result
+    assert [text.endswith(note) for text in package.color_notes] == [True] * bool(note)
+    is_as_before = (source, result) == ("display-p3", "rec709")
+    assert bool(features_of(encoding_options(package)) & Feature.COLOR) != is_as_before
+
+
+@pytest.mark.parametrize("source", ["rec709", scene("")], ids=["folder", "scene"])
+@pytest.mark.parametrize("kind", ["dcp", "imf"])
+@pytest.mark.parametrize("options", ["", "colorspace=rec709", "colorspace=source"])
+def test_an_ordinary_source_gives_the_job_of_earlier_releases(source, kind, options, tmp_path):
+    package = checked(source, kind, options, tmp_path)
+    assert package.color_notes == ()
+    assert not features_of(encoding_options(package)) & Feature.COLOR
+
+
+@pytest.mark.parametrize(
+    ("stated", "options", "expected"),
+    [
+        (None, "", "p3,1000"),
+        ("rec2020,2030", "", "rec2020,2030"),
+        ("rec2020,2030", "mastering-display=P3,600", "p3,600"),
+    ],
+)
+def test_the_mastering_display_is_the_option_or_that_of_the_scene(stated, options, expected, tmp_path):
+    source = scene("pq", stated and parse_mastering(stated))
+    package = checked(source, "imf", f"colorspace=source {options}", tmp_path)
+    assert package.plan.format.mastering == parse_mastering(expected)
+
+
+def test_what_only_the_frames_show_is_reported_after_the_encoding(tmp_path):
+    package = checked(TEMPLATE, "imf", "", tmp_path)
+    frames, options = package.plan.format, encoding_options(package)
+    encoder = FrameEncoder(frames, notes_reduction=options.assumes_bt709)
+    images = [image(picture(SDR_PATCHES), space) for space in ("srgb", "display-p3")]
+    written = Packager(frames).write(tmp_path / "wide", list(map(encoder.encode, images)))
+    assert encoder.encode(images[0]) == FrameEncoder(frames).encode(images[0])
+    (warning,) = measured_warnings(package.request, frames, written)
+    assert "add --colorspace rec2020" in warning
+
+    written = PQ.write(tmp_path / "bright", encoded(PQ, lit(1200, 1)))
+    (warning,) = measured_warnings(package.request, PQ.format, written)
+    assert "reach 1200 nits" in warning
+
+
+def test_a_supplement_has_the_colours_of_its_original(tmp_path):
+    bright = Packager.of(ImfSettings(colorspace="pq-p3", mastering_display="p3,4000"), SIZE)
+    plain = Packager.of(ImfSettings(), SIZE)
+    for name, packager in (("bright", bright), ("plain", plain)):
+        packager.write(tmp_path / name, encoded(packager, lit(100, 1)))
+
+    def supplement(original, options=""):
+        return checked("pq-p3", "imf", f"supplement-to={tmp_path / original} {options}", tmp_path)
+
+    for options in ("", "colorspace=source", "colorspace=pq-p3 mastering-display=p3,4000"):
+        assert supplement("bright", options).plan.format == bright.format
+    for original, options in (
+        ("bright", "colorspace=pq"),
+        ("bright", "mastering-display=p3,1000"),
+        ("plain", "colorspace=source"),
+    ):
+        with pytest.raises(BadPackageRequest, match="colours of its original"):
+            supplement(original, options)
+    reduced = supplement("plain")
+    assert reduced.plan.format == plain.format
+    assert "write a complete package" in reduced.color_notes[0]
+    assert features_of(encoding_options(reduced)) & Feature.COLOR
+
+
+def test_a_package_is_a_source_in_its_own_colours(tmp_path):
+    PQ.write(tmp_path, encoded(PQ, lit(100, 1)))
+    frames = PackageSource(tmp_path, (), "", "").frames
+    assert (frames.own_space, frames.view.mastering) == ("pq", PQ.format.mastering)
+
+
+WIDE = (FaultCondition.WIDE_DISPLAY,)
+UNTAGGED = (*WIDE, FaultCondition.UNTAGGED_DISPLAY)
+
+
+@pytest.mark.parametrize(
+    ("faults", "options", "is_made_again"),
+    [
+        ((), "dcp=out", False),
+        (WIDE, "dcp=out", True),
+        (WIDE, "imf=out", False),
+        (UNTAGGED, "imf=out", True),
+        (UNTAGGED, "dcp=out supplement-to=old", False),
+        (UNTAGGED, "dcp=out source-colorspace=srgb", False),
+        ((), "dcp=out source-colorspace=display-p3", True),
+        ((), "imf=out source-colorspace=display-p3", False),
+        ((), "imf=out source-colorspace=pq", True),
+    ],
+)
+def test_an_update_makes_a_package_of_0_5_again_only_if_its_colours_change(faults, options, is_made_again):
+    known = SimpleNamespace(earlier_faults=dict.fromkeys(faults, "the reason"))
+    job = SimpleNamespace(
+        scene=SimpleNamespace(prepared=None, known=known),
+        package=SimpleNamespace(request=ShotPackageRequest(tuple(options.split()))),
+    )
+    assert bool(_package_fault(job)) == is_made_again
