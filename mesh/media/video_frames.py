@@ -68,7 +68,9 @@ class FrameConverter:
             image = replace(image, color=SRGB, view=ViewTransform())
         elif settings.colorspace is OutputSpace.SOURCE and image.own_space is not self._space:
             raise MixedColorSpaces(name=image.name, found=image.own_space, expected=self._space)
-        elif settings.colorspace is None and image.own_space is not OutputSpace.REC709:
+        elif (
+            settings.colorspace is None and not image.view.ocio and image.own_space is not OutputSpace.REC709
+        ):
             self.colors = replace(self.colors, reduced=image.own_space)
         return image.shown(keep_alpha=keeps_alpha(settings), space=self._space)
 

@@ -68,7 +68,7 @@ SRGB_DISPLAY = SceneDisplay()
 
 def scene_display(blender: Program, facts: Any, *, is_for_movie: bool) -> SceneDisplay:
     """`blender` has just inspected the scene and found `facts`. A failure here does not keep the frames from rendering."""
-    if not facts["view"].get("tags_files"):
+    if not facts["view"].get("may_be_wide"):
         return SRGB_DISPLAY
     scene, frame = facts["view"]["scene"], facts["pictures"][0]
     codes = None

@@ -36,7 +36,7 @@ def describe_view(scene: Any) -> dict[str, Any]:
         "exposure": view.exposure,
         "key": key,
         "file_space": _file_space(scene),
-        "tags_files": bpy.app.version >= (5, 0),
+        "may_be_wide": _may_be_wide(owner),
     }
 
 
@@ -65,6 +65,13 @@ def bake_view(scene: str, path: str, space: str) -> None:
         image.colorspace_settings.name = space
         image.pixels[0]
     image.save_render(path, scene=chosen)
+
+
+def _may_be_wide(owner: Any) -> bool:
+    """Whether it is worth asking for the display's tags. F12 would wait for that each time."""
+    is_own_config = not (os.environ.get("OCIO") or os.environ.get("BLENDER_OCIO"))
+    is_default = is_own_config and owner.display_settings.display_device == "sRGB"
+    return bpy.app.version >= (5, 0) and not is_default
 
 
 def _file_space(scene: Any) -> str:
