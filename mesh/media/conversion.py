@@ -216,7 +216,7 @@ def for_ordinary_screen(values: Floats, view: ViewTransform) -> Floats:
     if not (view.table and view.display_space):
         return values
     image = SourceImage("", values, ViewTransform(), color=color_spaces.named(view.display_space))
-    return np.divide(image.shown(keep_alpha=False, space=OutputSpace.REC709), 65535, dtype=np.float32)
+    return np.asarray(image.shown(keep_alpha=False, space=OutputSpace.REC709) / 65535, np.float32)
 
 
 def in_scene(view: ViewTransform, folder: Path) -> ViewTransform:

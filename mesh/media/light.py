@@ -76,10 +76,11 @@ def tone_mapped(values: Floats, color: ColorSpace, space: OutputSpace) -> Floats
 @cache
 def _tone_table(color: ColorSpace, primaries: Primaries) -> Floats:
     """It holds light, because an encoding is too steep near the edge of the gamut to be interpolated."""
-    lattice = np.indices((_TONE_POINTS,) * 3, np.float32).reshape(3, -1)[::-1].T[None] / (_TONE_POINTS - 1)
+    points = np.indices((_TONE_POINTS,) * 3).reshape(3, -1)[::-1].T[None]
+    lattice = np.asarray(points / (_TONE_POINTS - 1), np.float32)
     is_pq = color == NAMED[OutputSpace.PQ]
     pq = lattice if is_pq else from_light(to_light(lattice, color), OutputSpace.PQ).clip(0, 1)
-    return _in_primaries(ocio.tone_mapped(pq, is_wide=primaries != BT709), primaries)[0]
+    return _in_primaries(ocio.tone_mapped(pq, is_wide=primaries != BT709), primaries).reshape(-1, 3)
 
 
 def to_xyz(light: Floats) -> Floats:

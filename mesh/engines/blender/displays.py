@@ -115,7 +115,7 @@ def _pq_display(blender: Program, scene: str) -> str:
     return ""
 
 
-def _probe(blender: Program, function: str, scene: str, **arguments: object) -> bytes:
+def _probe(blender: Program, function: str, scene: str, **arguments: Any) -> bytes:
     blender.ask(function, scene=scene, path=str(blender.work / function), **arguments)
     with blender.written(function) as file:
         return file.read(_MAX_PROBE_BYTES)

@@ -122,7 +122,7 @@ def _differences(reference: Path, movie: Path, case: DisplayCase, printed: str) 
 
 def _image_patches(path: Path, matrix: int) -> Any:
     """Like `_patches`, for an RGB image that a movie with this matrix would hold."""
-    pixels = OpenImageIO.ImageBuf(str(path)).get_pixels(OpenImageIO.FLOAT)[..., :3]
+    pixels = np.asarray(OpenImageIO.ImageBuf(str(path)).get_pixels(OpenImageIO.FLOAT))[..., :3]
     quarters = np.median(pixels.reshape(2, len(pixels) // 2, 2, -1, 3), axis=(1, 3)) * 255
     red, blue = _LUMA_WEIGHTS[matrix]
     luma = quarters @ (red, 1 - red - blue, blue)
