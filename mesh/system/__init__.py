@@ -34,6 +34,7 @@ module, and `posix/` has what the first two share.
     changes      whether a file has changed
     child        helper processes
     disk_image   copying from a .dmg, with the programs of macOS
+    path_faults  what is wrong with a folder that cannot be used
     real_paths   what a path names on its volume: links, letter case and mount points
     staging      temporary folders, and publishing a finished file or folder
     storage_errors  whether an error is the failure of a drive or a file server

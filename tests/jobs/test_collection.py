@@ -378,7 +378,7 @@ def test_frames_on_disk_are_refused_skipped_or_replaced(tmp_path: Path) -> None:
 def test_an_unwritable_folder_is_refused_before_anything_is_rendered(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     pattern = parse_output(str(tmp_path / "file" / "deep"), "shot", (), 1)
-    with pytest.raises(UnwritableFolder, match="Not a directory"), work_folder(pattern):
+    with pytest.raises(UnwritableFolder, match="file is a file, not a folder"), work_folder(pattern):
         pass
     assert [file.name for file in tmp_path.iterdir()] == ["file"]
 

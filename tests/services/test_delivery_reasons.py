@@ -60,3 +60,18 @@ def test_an_error_of_the_writer_is_reported_for_the_destination(error, expected,
 def test_no_other_error_brings_an_option_or_a_temporary_path(error):
     reason = why_not_written(error, FOLDER)
     assert reason and " -" not in reason and ".mesh-" not in reason
+
+
+@pytest.mark.skipif(os.name != "posix", reason="links and permissions differ on Windows")
+def test_an_error_is_explained_by_what_the_path_shows(tmp_path, monkeypatch):
+    link, file = tmp_path / "link", tmp_path / "file"
+    link.symlink_to(tmp_path / "moved")
+    file.touch()
+    monkeypatch.setattr(os, "access", lambda *_: False)  # root may write anywhere
+    for folder, number, expected in (
+        (link / "shot", errno.EEXIST, f"{link} is a link to {tmp_path / 'moved'}, which does not exist"),
+        (file / "shot", errno.ENOTDIR, f"{file} is a file, not a folder"),
+        (tmp_path / "new", errno.EROFS, f"{tmp_path} is on a drive that is mounted read-only"),
+        (tmp_path / "new", errno.EACCES, f"{tmp_path} has the permissions drwx------ and belongs to"),
+    ):
+        assert expected in why_not_written(os_error(number), folder)

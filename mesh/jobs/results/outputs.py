@@ -24,6 +24,7 @@ from mesh.model.traits import FRAME_IN_MEMORY, PASSES_ENDING, ending_of
 from mesh.model.words import listed
 from mesh.system import files as system_files
 from mesh.system import paths, resources
+from mesh.system.path_faults import why_unwritable
 from mesh.system.staging import new_folder
 
 _MAX_PLANNERS = 64
@@ -290,7 +291,7 @@ def work_folder(pattern: OutputPattern) -> Iterator[Path]:
         work = _new_hidden_folder(pattern.folder)
     except OSError as error:
         _remove_empty(missing)
-        reason = "it is a file" if isinstance(error, FileExistsError) else error.strerror
+        reason = why_unwritable(pattern.folder, error.strerror)
         raise UnwritableFolder(folder=pattern.folder, reason=reason) from error
     try:
         yield work
@@ -335,7 +336,7 @@ def _remove_empty(folders: Iterable[Path]) -> None:
 
 
 def disk_error(error: OSError, folder: Path) -> MeshError:
-    """Convert an `error` from writing into `folder` to an error for the user."""
+    """Convert an `error` from writing into `folder` to an error for the user. It inspects the folder, and so blocks."""
     if error.errno in (errno.ENOSPC, errno.EDQUOT):
         return OutputDiskFull(folder=folder)
-    return FolderLost(folder=folder, reason=error.strerror)
+    return FolderLost(folder=folder, reason=why_unwritable(folder, error.strerror))

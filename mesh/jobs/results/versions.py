@@ -10,6 +10,7 @@ from functools import lru_cache
 from pathlib import Path
 
 from mesh.jobs.results.outputs import DEFAULT_FOLDER, UnwritableFolder, name_key, names_folder
+from mesh.system.path_faults import why_unwritable
 
 _VERSION = re.compile(r"v(\d{1,9})", re.IGNORECASE | re.ASCII)
 
@@ -48,7 +49,7 @@ def next_version(
         while is_taken(version := f"v{number:03d}") or (reserve and not _create(folder / version)):
             number += 1
     except OSError as error:
-        raise UnwritableFolder(folder=folder, reason=error.strerror) from error
+        raise UnwritableFolder(folder=folder, reason=why_unwritable(folder, error.strerror)) from error
     return version
 
 

@@ -349,10 +349,10 @@ class Deliverer:
             more = await self._follow_moved_folder()
             problem = None if more else self._problems.drive_absent()
         except (OSError, MeshError) as error:
-            problem = self._problems.cannot_write(error)
+            problem = await self._cannot_write(error)
         except Exception as error:  # a bug must stop neither the node nor other deliveries
             logger.exception("the frames of job %s cannot be written", short(record.job))
-            problem = self._problems.cannot_write(error)
+            problem = await self._cannot_write(error)
         if self.record.destination is not record.destination:
             return  # the outcome is that of a place that no longer applies
         self.problem = problem
@@ -363,6 +363,9 @@ class Deliverer:
             longest = min(_LAST_RETRY, max(_USUAL_RETRY, 20 * (now - began)))
             self._pause = min(longest, max(_FIRST_RETRY, 2 * self._pause))
             self._retry_at = now + self._pause
+
+    async def _cannot_write(self, cause: Exception) -> Problem:
+        return await self._in_thread(self._problems.cannot_write, cause)
 
     async def _announce_takeover(self) -> None:
         """Its first rendered frame makes a takeover final. The rivals must learn of that even if it writes no file of that frame."""

@@ -18,6 +18,7 @@ from mesh.model.problems.kinds import deliveries as kinds
 from mesh.model.problems.local_actions import FileChoice
 from mesh.model.problems.problem import Problem
 from mesh.services.delivery.record import DeliveryRecord, frames_in
+from mesh.system.path_faults import broken_part, why_unwritable
 
 
 @dataclass(frozen=True, slots=True)
@@ -30,6 +31,7 @@ class DeliveryProblems:
     """Who may keep or replace files."""
 
     def cannot_write(self, cause: Exception) -> Problem:
+        """It inspects the folder, and so blocks."""
         reason = why_not_written(cause, self.record.place.pattern.folder)
         return kinds.cannot_write(self.job, reason=reason, is_package=bool(self.record.package))
 
@@ -87,6 +89,8 @@ class DeliveryProblems:
 
 def why_not_written(cause: Exception, folder: Path) -> str:
     """An error may name a temporary file, or advise the user of `mesh collect`. A problem names `folder`, and has its own fixes."""
+    if broken := broken_part(folder):
+        return _clause(FolderLost(folder=folder, reason=broken))
     if isinstance(cause, OSError):
         return _clause(disk_error(cause, folder))
     if not isinstance(cause, MeshError):
@@ -94,7 +98,7 @@ def why_not_written(cause: Exception, folder: Path) -> str:
     if isinstance(cause, WriterRefused) and (answer := cause.answer) and answer.disk_reason:
         if answer.is_disk_full:
             return _clause(OutputDiskFull(folder=folder))
-        return _clause(FolderLost(folder=folder, reason=answer.disk_reason))
+        return _clause(FolderLost(folder=folder, reason=why_unwritable(folder, answer.disk_reason)))
     if isinstance(cause, UnwritableFolder):
         return _clause(FolderLost(folder=folder, reason=cause.details["reason"]))
     return _clause(cause)

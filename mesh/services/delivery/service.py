@@ -440,7 +440,7 @@ class Deliveries:
         try:
             await in_own_thread(take)
         except OSError as error:
-            raise disk_error(error, pattern.folder) from error
+            raise await in_own_thread(partial(disk_error, error, pattern.folder)) from error
 
     def _pending(self, owner: str) -> PendingWriter | None:
         job = JobId(bytes.fromhex(owner))

@@ -30,6 +30,7 @@ from mesh.services.watching.status import (
     status_file,
     write_status,
 )
+from mesh.system.path_faults import broken_part
 
 _OTHER_TOML = ("mesh.toml", "pyproject.toml", "blender_manifest.toml")
 _MAX_RETRY_SECONDS = 300.0
@@ -125,7 +126,9 @@ class FolderScanner:
         except OSError as error:
             self._warn(folder, f"{folder} cannot be scanned for job files: {error.strerror}")
             if folder == self._root:
-                self._root_error = error.strerror or type(error).__name__
+                self._root_error = (
+                    broken_part(folder, lambda path: path.name) or error.strerror or type(error).__name__
+                )
             else:
                 self._inaccessible[folder] = error.strerror or type(error).__name__
             return

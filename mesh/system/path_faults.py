@@ -1,0 +1,53 @@
+"""Explains an error on a folder by inspecting its path. Every function blocks.
+
+The system's own words often mislead: creating a folder through a link whose target is gone fails with "File exists".
+"""
+
+from __future__ import annotations
+
+import errno
+import os
+import stat
+from collections.abc import Callable
+from contextlib import suppress
+from pathlib import Path
+
+
+def broken_part(folder: Path, name: Callable[[Path], str] = str) -> str:
+    """Describe the link or the file that keeps `folder` from being one, or return an empty string. `name` formats each path."""
+    part = _nearest_entry(folder)
+    try:
+        return "" if stat.S_ISDIR(part.stat().st_mode) else f"{name(part)} is a file, not a folder"
+    except OSError as error:
+        with suppress(OSError):
+            link = f"{name(part)} is a link to {name(part.readlink())}"
+            if isinstance(error, FileNotFoundError):
+                return f"{link}, which does not exist"
+            return f"{link}, which cannot be opened ({error.strerror})"
+    return ""
+
+
+def why_unwritable(folder: Path, reason: str | None) -> str:
+    """`reason` is the system's message for a failed write. It is returned if the path shows nothing more."""
+    if broken := broken_part(folder):
+        return broken
+    part = _nearest_entry(folder)
+    if reason == os.strerror(errno.EROFS):
+        return f"{part} is on a drive that is mounted read-only"
+    if reason == os.strerror(errno.EACCES) and not os.access(part, os.W_OK | os.X_OK):
+        with suppress(OSError):
+            return f"{reason}, because {part} has the permissions {stat.filemode(part.stat().st_mode)}{_owner(part)}"
+    return reason or "the drive has refused it"
+
+
+def _nearest_entry(path: Path) -> Path:
+    return next(filter(os.path.lexists, (path, *path.parents)), path)
+
+
+def _owner(path: Path) -> str:
+    try:
+        return f" and belongs to {path.owner()}"
+    except KeyError:  # the owner is a user of the file server only
+        return f" and belongs to user {path.stat().st_uid}"
+    except NotImplementedError:  # Windows
+        return ""
