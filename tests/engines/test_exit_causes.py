@@ -103,3 +103,14 @@ def test_a_file_that_successful_runs_are_refused_too_is_no_evidence(path, is_evi
         "own", "It failed.", ExitCause.ERROR, ["cleanup"], [path], is_sandboxed=True, has_lost_files=True
     )
     assert ("sandbox" in message) == is_evidence
+
+
+@pytest.mark.parametrize(
+    "line", ["libfoo.so: cannot open shared object file: No such file or directory", "No module named 'foo'"]
+)
+def test_a_missing_library_is_to_be_installed_and_is_no_reason_to_leave_the_sandbox(line):
+    message = explain_failure(
+        "own", "It failed.", ExitCause.ERROR, [line], [], is_sandboxed=True, has_lost_files=False
+    )
+    assert message.index("install it") < message.index("`read`") < message.index("restart")
+    assert "sandbox" not in message

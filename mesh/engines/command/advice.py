@@ -21,7 +21,11 @@ _NO_DISPLAY = (
     r"|(requires|needs) an? (X11|X server|display)|\b(X11|X server|xcb|xvfb)\b.*(requir|fail|refus|not )"
     r"|load the Qt platform plugin|\bDISPLAY\b.*(not set|missing)"
 )
+_NOT_INSTALLED = r"(cannot open shared object|no module named)(?!.*permission denied)|library not loaded"
+_INSTALL = "install it on that machine. If it is installed, add its folder to `read`"
+"""The loader reports a folder that the sandbox hides in the same words as a library that is absent."""
 _SIGNS = (
+    (_NOT_INSTALLED, _INSTALL),
     (
         _NO_DISPLAY,
         "the program needs a display, so choose its headless mode in `run` or `env`",
@@ -33,7 +37,7 @@ _SIGNS = (
         "add the server's TCP port to `ports`, and 53 for name look-ups",
     ),
     (
-        rf"^(?=.*{_DENIED})(.*[\s'\"(=\u2018])?(/[\w.]|[a-z]:\\)|cannot open shared object|no module named",
+        rf"^(?=.*{_DENIED})(.*[\s'\"(=\u2018])?(/[\w.]|[a-z]:\\)|cannot open shared object",
         "add the folder to `read` or `write`",
     ),
     (
@@ -133,6 +137,8 @@ def advice(
         cause = f"The sandbox refused to read {_few(named)}: add that to `read`"
     elif line:
         quoted = cut_to_bytes(line.strip(), _MAX_QUOTE_BYTES)
+        if remedy_for(line) == _INSTALL:
+            return f'A library or a module was not found ("{quoted}"): {_INSTALL} under {table}. {reason}'.rstrip()
         cause = f'The sandbox probably refused something ("{quoted}"): {remedy_for(line)}'
     elif any(may_lack_port(line, has_ports=has_ports) for line in lines):
         return f"{reason} If it needs a server, add the server's TCP port to `ports` under {table}.".lstrip()
@@ -143,6 +149,10 @@ def advice(
         settings = "`read`, `write`, `ports`, `env` or `sandbox = false`"
         return f"{reason}{seen} If it works outside the sandbox, set {settings} under {table}."
     return f"{cause}, or set `sandbox = false` under {table}. {reason}".rstrip()
+
+
+def harmless_line_advice(template: str) -> str:
+    return f"That line matches `fails_on`. If it is harmless, change that setting under {_table(template)}"
 
 
 def refusal_warning(template: str, refused: Sequence[str]) -> str:
@@ -158,4 +168,4 @@ def _few(paths: Sequence[str]) -> str:
 
 
 def _table(template: str) -> str:
-    return f"[engines.command.{template}] in that node's mesh.toml"
+    return f"[engines.command.{template}] in that node's mesh.toml, and restart that node"

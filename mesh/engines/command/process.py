@@ -14,7 +14,7 @@ from collections import deque
 from collections.abc import Sequence
 from pathlib import Path
 
-from mesh.engines.command.advice import advice, may_lack_port, remedy_for
+from mesh.engines.command.advice import advice, harmless_line_advice, may_lack_port, remedy_for
 from mesh.engines.command.scene_files import STEM, JobPlaces, ProgramObserver
 from mesh.engines.command.templates import Template, program_name
 from mesh.engines.contract import Control, FailedHere, GivenUp
@@ -38,7 +38,7 @@ _UNWANTED_SECONDS = 2.0
 
 
 class ErrorPrinted(FailedHere):
-    """{program} reported an error: {line}."""
+    """{program} reported an error: {line}. {advice}."""
 
 
 def frame_number(file: Path) -> re.Match[str] | None:
@@ -146,7 +146,9 @@ class ProgramRun:
         self._is_error_open = (continues and self._is_error_open) or (is_error and not self._error)
         if self._is_error_open:
             message = self._message.strip().rstrip(".")
-            self._error = ErrorPrinted(program=program_name(self._template), line=message)
+            self._error = ErrorPrinted(
+                program=program_name(self._template), line=message, advice=harmless_line_advice(self._name)
+            )
         for numbers in _PERCENT.findall(line)[-1:] if is_new else ():
             # One percent of a long movie can take hours, so a new line with the same percentage is progress too.
             fraction = float("".join(numbers)) / 100

@@ -87,7 +87,10 @@ class FrameEvidence:
             )
         node, view = nodes.pop(), self._node.jobs.job(job.id)  # some statuses are made without their shares
         if nodes or view is None or not any(share.buckets and share.node != node for share in view.shares):
-            return kinds.frames_failed(job, count=count, error=error, is_only_error=is_only_error)
+            machine = "" if nodes else self._name(node)
+            return kinds.frames_failed(
+                job, count=count, error=error, is_only_error=is_only_error, machine=machine
+            )
         frames = _first_that_fit(tried_on)
         return kinds.frames_failed_on_machine(
             job,
@@ -106,7 +109,8 @@ class FrameEvidence:
         # A good frame between two black ones is unlike its neighbours too, so it is no evidence against its machine.
         coloured = {frame: flag for frame, flag in flags.items() if flag is not FrameFlag.OUTLIER}
         suspects = coloured or flags
-        node = _only_renderer(sheet, suspects)
+        # Some machine had to render a single odd frame, so that is no evidence either.
+        node = _only_renderer(sheet, suspects) if coloured or len(flags) > 1 else None
         if node is None or not _has_good_frames_of_others(sheet, suspects, node):
             names = tuple(sorted({flag.value for flag in flags.values()}))
             return kinds.frames_flagged(job, count=len(flags), frames=_first_that_fit(flags), flags=names)

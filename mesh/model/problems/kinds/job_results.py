@@ -25,13 +25,17 @@ _SUBMIT_AGAIN = advice("If the scene is at fault, fix it and submit it again")
 
 
 @kind("job-frames-failed", Outlook.NEEDS_PERSON, Topic.FRAMES)
-def frames_failed(job: JobRef, *, count: int, error: str = "", is_only_error: bool = True) -> Words:
-    """Frames have failed at every attempt, and are not tried again. `error` is the most common one, if it is known."""
+def frames_failed(
+    job: JobRef, *, count: int, error: str = "", is_only_error: bool = True, machine: str = ""
+) -> Words:
+    """Frames have failed at every attempt, and are not tried again. `error` is the most common one, if it is known.
+    `machine` is set if they were tried on only that one."""
     frames = plural(count, "frame")
     fixes: tuple[Fix, ...] = (job.retry().offer("Try again"), job.logs().offer("See why"))
     if error:  # it may name a fault of the scene, and a retry renders the stored scene
         fixes += (_SUBMIT_AGAIN,)
-    return Words(f"{frames} failed", f"{frames} failed{_quoted(error, is_only_error)}", fixes)
+    place = f" on {machine}" if machine else ""
+    return Words(f"{frames} failed", f"{frames} failed{place}{_quoted(error, is_only_error)}", fixes)
 
 
 @kind("job-frames-timed-out", Outlook.NEEDS_PERSON, Topic.FRAMES)
