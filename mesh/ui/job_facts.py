@@ -183,7 +183,7 @@ def _movie_delivered(job: JobStatus) -> str:
 def _movie_summary(job: JobStatus) -> str:
     """`review.mp4 (7f3a-91c2), done, written ✓`."""
     state = state_word(job) if job.state in ENDED else f"{job.state.value}, {percent(job.fraction).strip()}"
-    written = f", {delivered_cell(job)}" if job.frames_delivered else ""
+    written = f", {delivered_cell(job)}" if job.frames_delivered or job.verdict is Verdict.HELD else ""
     return f"{job.name} ({job.short}), {state}{written}"
 
 

@@ -13,6 +13,7 @@ from mesh.cli.following.running_output import with_output
 from mesh.cli.shared.common import connect, json_option
 from mesh.cli.shared.completers import complete_jobs
 from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.notices import print_notices
 from mesh.cli.shared.numbers import Whole
 from mesh.cli.shared.pipes import ending_with_reader
 from mesh.control.client import Client
@@ -20,9 +21,13 @@ from mesh.errors import MeshError
 from mesh.model.frames import MIN_FRAME, frames_in_words
 from mesh.model.ids import short
 from mesh.model.problems.fix import command_line
+from mesh.model.problems.kinds.job_dependencies import input_failed
+from mesh.model.problems.problem import Topic
 from mesh.model.status import JobStatus
+from mesh.model.status_problems import problem_of
 from mesh.model.words import duration, harmless, percent, plural
 from mesh.ui.job_commands import job_command
+from mesh.ui.problems import notice_of
 
 _LOG_SECONDS = 10.0
 """How long to wait for a log that is stored on another node."""
@@ -89,6 +94,16 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
             _follow(client, status, frame, lines, as_json)
             return
         listed = client.attempts(status.job, frame)
+        waiting = problem_of(status, Topic.WAITING)
+        if (
+            waiting
+            and waiting.kind == input_failed.name
+            and frame is None
+            and not (listed.attempts or as_json)
+        ):
+            source = client.job(waiting.facts["source"]).status
+            click.echo(f"{status.name} is made from {source.name} ({source.short}), which has failed.\n")
+            status, listed = source, client.attempts(source.job, None)
         tried = listed.attempts
         if as_json:
             _print_json(client, status.job, tried, full=full)
@@ -99,6 +114,8 @@ def logs(job: str, frame: int | None, lines: int, follow: bool, full: bool, as_j
             verb = "has no finished attempt yet" if frame is not None else "has failed"
             click.echo(f"{what} of {status.name} ({status.short}) {verb}.")
             _point_to_running(status, listed.running)
+            if waiting and waiting.needs_person:
+                print_notices([notice_of(waiting)], err=True)
             return
         lines = 0 if full else lines
         # Whole logs may differ although their stored ends are the same.

@@ -22,7 +22,7 @@ from mesh.model.ids import JobId, short
 from mesh.model.problems.kinds.deliveries import command_failed
 from mesh.model.problems.kinds.job_controls import awaits_review, scouts_limited
 from mesh.model.problems.kinds.job_data import frames_offline_for_now
-from mesh.model.problems.kinds.job_dependencies import after_blocked
+from mesh.model.problems.kinds.job_dependencies import after_blocked, input_blocked
 from mesh.model.problems.kinds.job_results import frames_failed
 from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState
@@ -242,7 +242,7 @@ def _is_stall(problem: Problem) -> bool:
 
     A review has an alert of its own, and so has the stalled job that holds up a chain. A limit to some frames is the user's choice.
     """
-    if problem.kind in (awaits_review.name, scouts_limited.name, after_blocked.name):
+    if problem.kind in (awaits_review.name, scouts_limited.name, after_blocked.name, input_blocked.name):
         return False
     return problem.kind == frames_offline_for_now.name or (problem.needs_person and not problem.is_routine)
 

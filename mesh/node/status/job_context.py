@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping, Sequence
 
 from mesh.lazy.dataclasses import dataclass
@@ -117,3 +118,9 @@ def progress_in_words(view: JobView) -> str:
     """Format progress, as in `43 % done, 2:10 left`."""
     left = "" if (seconds := time_left(view)) is None else f", {duration(seconds)} left"
     return f"{percent(fraction_done(view)).strip()} done{left}"
+
+
+def commonest_error(view: JobView) -> str:
+    """Return the most common of a job's recent errors. Sorting makes every machine choose the same one."""
+    errors = Counter(failure.reason for failure in view.failures)
+    return max(sorted(errors), key=errors.__getitem__, default="")

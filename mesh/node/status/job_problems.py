@@ -5,11 +5,12 @@ from __future__ import annotations
 from dataclasses import replace
 
 from mesh.model.job_machines import JobMachines
+from mesh.model.kinds import Kind, kind_of
 from mesh.model.problems.kind import with_proposals
 from mesh.model.problems.kinds import job_machines as kinds
 from mesh.model.problems.kinds.job_results import frames_failed
 from mesh.model.problems.problem import Problem
-from mesh.node.status.job_context import JobContext
+from mesh.node.status.job_context import JobContext, commonest_error
 from mesh.node.status.undelivered import delivery_problem
 from mesh.node.status.wait_reasons import wait_problem
 from mesh.sched.view_types import JobView
@@ -39,8 +40,17 @@ def job_problems(context: JobContext, view: JobView, machines: JobMachines | Non
             total=machines.total,
             reasons=machines.reasons,
         )
-    failed = frames_failed(context.ref(view), count=view.frames_failed) if view.frames_failed else None
+    failed = _failed(context, view) if view.frames_failed else None
     return [problem for problem in (waiting, delivery_problem(context, view), failed, lacking) if problem]
+
+
+def _failed(context: JobContext, view: JobView) -> Problem:
+    """`FrameEvidence` adds the error of a render, for which it reads every attempt."""
+    job, count = context.ref(view), view.frames_failed
+    if kind_of(view.manifest) is Kind.RENDER:
+        return frames_failed(job, count=count)
+    is_only_error = len({failure.reason for failure in view.failures}) == 1
+    return frames_failed(job, count=count, error=commonest_error(view), is_only_error=is_only_error)
 
 
 def _with_fixes_of(machines: JobMachines, problem: Problem) -> Problem:

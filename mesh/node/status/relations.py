@@ -122,7 +122,9 @@ def _with_movie(status: JobStatus, view: JobView, views: Views, told: JobContext
                 and not (segments.waits.is_stranded or segments.waits.source_lost)
             )
             if state is not JobState.FAILED:
-                problem = None if follows_shot else wait_problem(told, segments)
+                problem = wait_problem(told, segments)
+                if follows_shot and problem and not problem.needs_person:
+                    problem = None
     elif state is JobState.WAITING and segments is not None:
         state = JobState.RUNNING
     owner = views.graph.shot(view.job)

@@ -5,14 +5,14 @@ from __future__ import annotations
 from mesh.engines.file_map import first_few
 from mesh.model.frames import frames_in_words
 from mesh.model.ids import JobId
+from mesh.model.kinds import Kind, kind_of
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.kind import ProblemKind
 from mesh.model.problems.kinds import job_controls, job_data, job_dependencies
 from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState
 from mesh.model.words import listed
 from mesh.node.status import machine_waits
-from mesh.node.status.job_context import JobContext, progress_in_words
+from mesh.node.status.job_context import JobContext, commonest_error, progress_in_words
 from mesh.node.status.obstacles import best_remedies, why_stranded
 from mesh.node.status.turns import turn_problem
 from mesh.sched.view_types import JobView
@@ -137,14 +137,16 @@ def _after(context: JobContext, view: JobView) -> Problem:
     if other.state is JobState.CANCELLED:
         return job_dependencies.after_cancelled(job, before=before)
     if other.state is JobState.FAILED:
-        return job_dependencies.after_failed(job, before=before, failed=other.frames_failed)
-    if other.waits.after:
-        cause, waiting = None, _kind_behind_chain(context, other)
-    elif cause := wait_problem(context, other):
-        waiting = _kind_behind(cause)
-    else:
+        return job_dependencies.after_failed(
+            job, before=before, failed=other.frames_failed, error=commonest_error(other)
+        )
+    cause = _root_cause(context, other)
+    if cause is None and not other.waits.after:
         return job_dependencies.after_running(job, before=before, progress=progress_in_words(other))
-    return waiting(job, before=before, cause=cause)
+    if cause is None or not cause.needs_person:
+        return job_dependencies.after_waiting(job, before=before, cause=cause)
+    held = job_dependencies.after_paused if cause.is_routine else job_dependencies.after_blocked
+    return held(job, before=before, cause=cause)
 
 
 def _newer_version(context: JobContext, view: JobView, stopped: JobView) -> JobView | None:
@@ -177,22 +179,31 @@ def _awaited(context: JobContext, view: JobView) -> tuple[JobId, JobView | None]
     return next(stopped, jobs[0])
 
 
-def _kind_behind(cause: Problem | None) -> ProblemKind[...]:
-    """Return the kind of a job's wait for another job, which has the problem `cause`."""
-    if cause is None or not cause.needs_person:
-        return job_dependencies.after_waiting
-    return job_dependencies.after_paused if cause.is_routine else job_dependencies.after_blocked
-
-
-def _kind_behind_chain(context: JobContext, view: JobView) -> ProblemKind[...]:
+def _root_cause(context: JobContext, view: JobView) -> Problem | None:
+    """Return the problem of the first job in the chain that ends with `view`."""
     for _ in range(_MAX_CHAIN):
-        if view.state is JobState.PAUSED or not view.waits.after:
-            return _kind_behind(wait_problem(context, view))
-        _, before = _awaited(context, view)
-        if before is None or before.state in _STOPPED:
-            return job_dependencies.after_blocked
+        before = _predecessor(context, view)
+        if before is None:
+            return wait_problem(context, view)
         view = before
-    return job_dependencies.after_waiting
+    return None
+
+
+def _predecessor(context: JobContext, view: JobView) -> JobView | None:
+    """Return the unfinished job that `view` waits for, unless `view` has a problem of its own.
+
+    If it returns None, `wait_problem` follows no chain from `view`. That ends the recursion, even if edits have made a cycle.
+    """
+    waits = view.waits
+    if view.state in (JobState.PAUSED, *ENDED) or waits.early or _out_of_reach(context, view):
+        return None
+    if waits.after:
+        _, before = _awaited(context, view)
+    elif waits.source and not (view.activities or waits.limited or waits.is_stranded or waits.source_lost):
+        before = context.job(waits.source)
+    else:
+        return None
+    return None if before is None or before.state in ENDED else before
 
 
 def _scene(context: JobContext, view: JobView) -> Problem | None:
@@ -228,11 +239,18 @@ def _input(context: JobContext, view: JobView) -> Problem | None:
         return job_dependencies.input_unknown(job, source=JobRef(waits.source, ""))
     source = context.ref(other)
     if other.state is JobState.FAILED:
-        return job_dependencies.input_failed(job, source=source)
+        is_encoding = kind_of(other.manifest) is Kind.SEGMENTS
+        return job_dependencies.input_failed(
+            job, source=source, error=commonest_error(other), is_encoding=is_encoding
+        )
     if other.state is JobState.CANCELLED:
         return job_dependencies.input_cancelled(job, source=source)
     if waits.source_lost:
         return job_dependencies.input_rendered_again(job, source=source)
     if other.state is JobState.DONE:
         return job_dependencies.input_mixed(job, source=source)
-    return job_dependencies.input_pending(job, source=source)
+    cause = _root_cause(context, other)
+    if cause is None or not cause.needs_person:
+        return job_dependencies.input_pending(job, source=source)
+    held = job_dependencies.input_paused if cause.is_routine else job_dependencies.input_blocked
+    return held(job, source=source, cause=cause)

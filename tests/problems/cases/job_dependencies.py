@@ -176,7 +176,24 @@ def _bake_and_shot(lab: Lab, **fields) -> tuple[str, str]:
 @case(kinds.input_pending)
 def a_shot_waits_for_its_bake(lab: Lab) -> Situation:
     bake, shot = _bake_and_shot(lab)
-    return Situation(shot, otherwise=lambda: lab.mesh("resume", bake))
+    lab.mesh("edit", bake, "--start-at", time.strftime("%H:%M", time.localtime(time.time() + 7200)))
+    lab.mesh("resume", bake)
+    return Situation(shot, otherwise=lambda: lab.mesh("edit", bake, "--start-at", "now"))
+
+
+@case(kinds.input_paused)
+def the_shot_of_a_movie_is_paused(lab: Lab) -> Situation:
+    shot = lab.submit("--movie", lab.farm.new_folder("local") / "shot.mp4", "--fps", 24, "--paused")
+    (movie,) = lab.client().job(shot).movies
+    return Situation(movie.job)
+
+
+@case(kinds.input_blocked)
+def no_machine_can_render_a_bake(lab: Lab) -> Situation:
+    bake, shot = _bake_and_shot(lab)
+    lab.mesh("edit", bake, "--tags", "gpu")
+    lab.mesh("resume", bake)
+    return Situation(shot)
 
 
 @case(kinds.input_cancelled)

@@ -19,6 +19,7 @@ _HAS_ALERT = {
     job_controls.awaits_review.name: False,
     job_controls.scouts_limited.name: False,
     job_dependencies.after_blocked.name: False,
+    job_dependencies.input_blocked.name: False,
     job_data.frames_offline_for_now.name: True,
 }
 """The kinds for which the released meaning of `job-stalled` decides, and not the outlook."""

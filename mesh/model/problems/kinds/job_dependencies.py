@@ -41,23 +41,43 @@ def after_blocked(job: JobRef, *, before: JobRef, cause: Problem | None) -> Word
 
 def _held_up(job: JobRef, before: JobRef, cause: Problem | None) -> Words:
     words = _after_waiting(f"Held up by {before.name}", before, cause)
-    anyway = job.lift("after").offer_instead("start this job anyway") if words.fixes else start_anyway(job)
-    return replace(words, fixes=(*words.fixes, anyway))
+    lift = job.lift("after")
+    # A second Start Anyway button would look like this job's own, so the earlier job's is only a command.
+    fixes = [
+        replace(fix, text=f"Start {cause.subject.name} anyway", label="", purpose="", request=None)
+        if cause and fix.label == lift.label
+        else fix
+        for fix in words.fixes
+    ]
+    anyway = lift.offer_instead("start this job anyway") if fixes else start_anyway(job)
+    return replace(words, fixes=(*fixes, anyway))
 
 
 def _after_waiting(short: str, before: JobRef, cause: Problem | None) -> Words:
-    """`cause` is None if `before` waits for a third job. The sentence would otherwise grow with the chain."""
+    """`cause` is None if the chain before the job is rendering, or too long to follow."""
     start = f"it starts when {before.label} is done, which"
     if cause is None:
         return Words(short, f"{start} itself waits for another job")
-    return Words(short, f"{start} is also waiting: {cause.sentence}", cause.fixes)
+    return Words(short, f"{start} {_waits(before, cause)}", cause.fixes)
+
+
+def _waits(job: JobRef, cause: Problem) -> str:
+    """The jobs between `job` and the subject of `cause` are left out, so the sentence does not grow with the chain."""
+    if cause.subject.id == job.subject.id:
+        return f"is also waiting: {cause.sentence}"
+    root = JobRef(JobId(bytes.fromhex(cause.subject.id)), cause.subject.name)
+    return f"depends on {root.label}, and that job is waiting: {cause.sentence}"
+
+
+def _quoted(error: str) -> str:
+    return f' with the error "{error.rstrip(".")}"' if error else ""
 
 
 @kind("job-after-failed", Outlook.NEEDS_PERSON, Topic.WAITING)
-def after_failed(job: JobRef, *, before: JobRef, failed: int) -> Words:
+def after_failed(job: JobRef, *, before: JobRef, failed: int, error: str = "") -> Words:
     """The job starts after another, in which frames have failed."""
     frames = "a frame" if failed == 1 else f"{failed} frames"
-    sentence = f"it starts after {before.label}, of which {frames} failed"
+    sentence = f"it starts after {before.label}, of which {frames} failed{_quoted(error)}"
     retry, anyway = (
         before.retry().offer("Try again"),
         job.lift("after").offer_instead("start this job anyway"),
@@ -104,6 +124,22 @@ def input_pending(job: JobRef, *, source: JobRef) -> Words:
     return Words(f"Needs the frames of {source.name}", _needs(source))
 
 
+@kind("job-input-paused", Outlook.NEEDS_PERSON, Topic.WAITING, is_routine=True)
+def input_paused(job: JobRef, *, source: JobRef, cause: Problem) -> Words:
+    """The job reads the frames of another, which a user has paused or limited to some frames, or which waits for such a job."""
+    return _input_held_up(source, cause)
+
+
+@kind("job-input-blocked", Outlook.NEEDS_PERSON, Topic.WAITING)
+def input_blocked(job: JobRef, *, source: JobRef, cause: Problem) -> Words:
+    """The job reads the frames of another, which cannot continue until somebody acts."""
+    return _input_held_up(source, cause)
+
+
+def _input_held_up(source: JobRef, cause: Problem) -> Words:
+    return Words(f"Held up by {source.name}", f"{_needs(source)}, which {_waits(source, cause)}", cause.fixes)
+
+
 @kind("job-input-rendered-again", Outlook.PASSES, Topic.WAITING)
 def input_rendered_again(job: JobRef, *, source: JobRef) -> Words:
     """The job reads frames that no machine has any more, so they are rendered again."""
@@ -112,10 +148,20 @@ def input_rendered_again(job: JobRef, *, source: JobRef) -> Words:
 
 
 @kind("job-input-failed", Outlook.NEEDS_PERSON, Topic.WAITING)
-def input_failed(job: JobRef, *, source: JobRef) -> Words:
-    """The job reads the frames of another, some of which have failed."""
-    retry = source.retry().offer("Try those again")
-    return Words(f"Needs failed frames of {source.name}", f"{_needs(source)}, some of which failed", (retry,))
+def input_failed(job: JobRef, *, source: JobRef, error: str = "", is_encoding: bool = False) -> Words:
+    """The job reads the frames of another, some of which have failed. With `is_encoding`, those are the segments of this movie."""
+    logs = source.logs().offer("See why")
+    if is_encoding:
+        fixes = (
+            logs,
+            advice("If a frame is at fault, correct it and make the movie again"),
+            source.retry().offer("If a machine was at fault, fix that and try again"),
+        )
+        return Words("Its encoding failed", f"its encoding failed{_quoted(error)}", fixes)
+    sentence = f"{_needs(source)}, some of which failed{_quoted(error)}"
+    return Words(
+        f"Needs failed frames of {source.name}", sentence, (source.retry().offer("Try those again"), logs)
+    )
 
 
 @kind("job-replaced-input-failed", Outlook.NEVER, Topic.WAITING)
