@@ -65,6 +65,8 @@ def job_facts(
         facts["replaced"] = f"by {_short(job.successor)}"
     elif job.newer_version:
         facts["newer"] = f"the shot's newest version is {_short(job.newer_version)}"
+    elif job.state is JobState.CANCELLED and not job.part_of and job.request_state is None:
+        facts["cancelled"] = f"start it again with: {job_command(job, 'resubmit')}"
     if job.verdict_ms:
         facts["as of"] = verdict_age(job)
     if disk.edited:

@@ -6,13 +6,14 @@ from unittest.mock import patch
 
 import pytest
 
+from mesh.control.fixes import post_fix
 from mesh.jobs.results.client_delivery import ClientDelivery
 from mesh.model.status import JobState
 from mesh.node.orders.agent import OrderAgent
 from mesh.node.status.obstacles import _template
 from mesh.orders.book import OrderBook, Receipt
 from mesh.orders.local import LocalOrders
-from tests.problems.job_steps import status_of, wait_for_problem
+from tests.problems.job_steps import let_desk_render, status_of, wait_for_problem
 from tests.problems.lab import linux_only, new_lab, until
 from tests.problems.machine_steps import kill
 from tests.week.model import DESK, RACK
@@ -112,3 +113,16 @@ def test_a_machine_confirms_its_own_restart_or_gives_the_reason_against_it(tmp_p
 )
 def test_a_template_that_a_machine_lacks_is_named_with_its_version(build, words):
     assert _template(build) == words
+
+
+@linux_only
+def test_a_limit_that_leaves_a_machine_idle_and_a_cancelled_job_have_a_next_step(tmp_path):
+    with new_lab(tmp_path) as lab:
+        let_desk_render(lab)
+        job = lab.submit("--paused", "--max-nodes", "1")
+        (lift,) = until(lambda: status_of(lab, job).machines.fixes, lab.client().jobs)
+        assert lift.command in lab.mesh("show", job)
+        assert not post_fix(lab.client(), lift.request)
+        assert (status_of(lab, job).max_nodes, status_of(lab, job).machines.fixes) == (0, ())
+        lab.mesh("cancel", job)
+        assert "mesh resubmit" in lab.mesh("show", job)

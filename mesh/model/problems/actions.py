@@ -19,6 +19,7 @@ from mesh.model.words import plural
 _LIFTS: dict[str, tuple[str, tuple[str, ...], dict[str, Any]]] = {
     "after": ("Start Anyway", ("--after", "none"), {"after": []}),
     "frames": ("Allow All Frames", ("--frames", "all"), {"frames": ""}),
+    "max-nodes": ("Use All Machines", ("--max-nodes", "none"), {"max_nodes": 0}),
     "on": ("Allow Any Machine", ("--on", "any"), {"on": []}),
     "scout": ("Skip the Review", ("--scout", "none"), {"scout": 0}),
     "start-at": ("Start Now", ("--start-at", "now"), {"start_at": ""}),

@@ -57,7 +57,10 @@ def job_machines(
         unable.append(UnableMachines(obstacle.value, len(nodes), names, ids, text))
     total = sum(len(group.nodes) for group in groups)
     able = total - sum(one.count for one in unable)
-    limit = f", {view.controls.max_nodes} at a time" * (0 < view.controls.max_nodes < able)
+    fixes, limit = Fixes(view, groups, reasons, advisor).all() if unable else (), ""
+    if 0 < view.controls.max_nodes < able:
+        limit = f", {view.controls.max_nodes} at a time"
+        fixes += (reasons.ref(view).lift("max-nodes").offer("Lift its limit on machines"),)
     return JobMachines(
         able,
         total,
@@ -65,7 +68,7 @@ def job_machines(
         if total
         else "no render machine is online",
         tuple(sorted(unable, key=lambda one: (-one.count, one.text))),
-        Fixes(view, groups, reasons, advisor).all() if unable else (),
+        fixes,
     )
 
 

@@ -15,11 +15,15 @@ from mesh.node.status.undelivered import delivery_problem
 from mesh.node.status.wait_reasons import wait_problem
 from mesh.sched.view_types import JobView
 
-_FOR_WANT_OF_MACHINES = (
-    kinds.no_machine.name,
+_FOR_AN_ABSENT_MACHINE = (
     kinds.machines_off.name,
     kinds.machine_unreachable.name,
     kinds.machine_off_and_drained.name,
+)
+"""Bringing that machine back is better than changing what the job asks for."""
+_FOR_WANT_OF_MACHINES = (
+    *_FOR_AN_ABSENT_MACHINE,
+    kinds.no_machine.name,
     kinds.build_gone.name,
     kinds.template_missing.name,
     kinds.renderer_missing.name,
@@ -60,5 +64,5 @@ def _with_fixes_of(machines: JobMachines, problem: Problem) -> Problem:
     commands = [fix for fix in machines.fixes if fix.command]
     notes = [fix for fix in machines.fixes if not fix.command and fix not in own]
     # The notes are about single machines, and would make one line too long.
-    message = with_proposals(problem.sentence, (*commands, *own))
-    return replace(problem, fixes=(*commands, *own, *notes), message=message)
+    best = (*own, *commands) if problem.kind in _FOR_AN_ABSENT_MACHINE else (*commands, *own)
+    return replace(problem, fixes=(*best, *notes), message=with_proposals(problem.sentence, best))

@@ -65,8 +65,8 @@ def obstacle_words(context: JobContext, view: JobView, obstacle: Obstacle, count
             names = listed(context.members(view.on)) or "removed machines"
             return f"{who} {'is' if singular else 'are'} left out because the job is restricted to {names}"
         case Obstacle.TAGS:
-            tags = listed(view.tags)
-            return f"{who} {'lacks' if singular else 'lack'} the tag{'s' * (len(view.tags) > 1)} {tags}"
+            tags = "at least one of the tags" if len(view.tags) > 1 else "the tag"
+            return f"{who} {'lacks' if singular else 'lack'} {tags} {listed(view.tags)}"
         case Obstacle.SITE:
             return f"{who} {'is' if singular else 'are'} outside the site {view.policy.site}"
         case Obstacle.MEMORY:

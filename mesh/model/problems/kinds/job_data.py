@@ -8,7 +8,7 @@ from __future__ import annotations
 from mesh.errors import marked
 from mesh.model.problems.actions import JobRef
 from mesh.model.problems.fix import Action, Fix, FixRole, advice
-from mesh.model.problems.kind import Words, kind
+from mesh.model.problems.kind import Words, kind, with_proposals
 from mesh.model.problems.problem import Outlook, Topic
 from mesh.model.words import duration, plural
 
@@ -42,7 +42,13 @@ def files_missing(
     )
     sentence = f"{frames} {'needs' if frame_count == 1 else 'need'} {what} not uploaded: {files}; {then}"
     details = job.command("files", role=FixRole.VIEWER).offer("See the files")
-    return Words(f"{plural(file_count, 'file')} not uploaded", sentence, (details,))
+    installed = advice(
+        "If such files are installed on each machine, add their folder to the template's `read` in mesh.toml there, and restart its node"
+    )
+    fixes = (details, installed) if asks else (details,)
+    return Words(
+        f"{plural(file_count, 'file')} not uploaded", sentence, fixes, with_proposals(sentence, (details,))
+    )
 
 
 @kind("job-scene-offline", Outlook.NEEDS_PERSON, Topic.WAITING)

@@ -32,7 +32,12 @@ def files_awaited(job: JobRef, *, reason: str) -> Words:
     return Words(
         "Waits for its files",
         reason,
-        (job.cancel().offer("If the files will not arrive, cancel it"),),
+        (
+            job.cancel().offer("If the files will not arrive, cancel it"),
+            advice(
+                "If a name is mistyped, this does not pass: correct it, and save the job file or submit it again"
+            ),
+        ),
         reason,
     )
 
