@@ -8,6 +8,9 @@ from mesh.config import values
 from mesh.config.values import setting
 from mesh.lazy.dataclasses import dataclass
 
+OTHER_TOML = ("mesh.toml", "pyproject.toml", "blender_manifest.toml")
+"""These are never job files."""
+
 _folder = values.text(r"([/~\\]|[A-Za-z]:)[^\x00]*", "an absolute path, such as /mnt/projects/film")
 _template = values.text(r"\S+", "names of command templates, such as povray")
 _repository = values.text(r"\S.*", "URLs of repositories, such as https://git.example.com/film.git")

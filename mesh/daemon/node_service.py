@@ -131,6 +131,7 @@ class NodeService:
         self.administration = Administration(node)
         self.requests = RequestService(node, folder, NodeJobs(node, self._resolver, self.deliveries))
         self.deliveries.requested_ns = self.requests.requested_ns
+        self.monitoring.checkups.check_deliveries = self.deliveries.check_recent
         self.monitoring.checkups.folders = lambda: [
             *self.deliveries.folders(),
             *self.requests.scene_folders(),

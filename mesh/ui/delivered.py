@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from mesh.model.delivery import DeliveryState
+from mesh.model.problems.kinds.deliveries import files_missing
 from mesh.model.status import JobStatus
 from mesh.model.verdict import Verdict
 from mesh.model.words import plural
@@ -17,6 +18,8 @@ def delivered_cell(job: JobStatus) -> str:
     mark = " held" if job.delivery is DeliveryState.HELD else _MARKS.get(job.verdict, "")
     if is_partly_delivered(job):
         mark = ""
+    if any(problem.kind == files_missing.name for problem in job.problems):
+        mark = " missing"
     if (
         job.movie
         and job.delivery in (DeliveryState.HELD, DeliveryState.REPLACED)

@@ -18,6 +18,7 @@ def test_the_last_job_of_a_chain_offers_to_resume_the_first(tmp_path):
         assert problem.sentence.endswith(f"depends on shot1 ({root}), and that job is waiting: it is paused")
         assert problem.fixes[0].command == f"mesh resume {root}"
         assert f"mesh resume {root}" in lab.run("desk", "logs", third).stderr
+        assert f"mesh resume {root}" in lab.run("desk", "doctor").stdout
 
 
 def test_a_movie_has_the_error_of_its_segments_in_its_problem_and_its_logs(tmp_path):

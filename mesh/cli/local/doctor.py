@@ -16,6 +16,7 @@ from mesh.api.errors import NoNode
 from mesh.cli.local.earlier import saved_settings
 from mesh.cli.shared.common import NodeAsks, NodeStarts, connect, json_option, print_json, telling
 from mesh.cli.shared.misuse import MeshCommand
+from mesh.cli.shared.notices import print_notices
 from mesh.config.load import load_config
 from mesh.config.paths import Paths
 from mesh.config.settings import NodeConfig
@@ -23,7 +24,10 @@ from mesh.errors import BadOption, ExitCode, MeshError
 from mesh.model.doctor import CheckResult, DoctorReport, Severity, from_error, passed, warned
 from mesh.model.problems.kinds.machines import settings_invalid
 from mesh.model.problems.problem import Outlook
+from mesh.model.status import JobStatus
 from mesh.model.words import plural
+from mesh.ui.job_commands import finishing_command
+from mesh.ui.problems import Notice, few_names, shared_notices
 
 _MAX_JOBS = 3
 _STYLES = {Severity.OK: ("✓", "green"), Severity.WARNING: ("!", "yellow"), Severity.PROBLEM: ("✗", "red")}
@@ -58,10 +62,12 @@ def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bo
     logging.getLogger("mesh.engines").addHandler(logging.NullHandler())
     paths = Paths.locate()
     config, settings = _check_settings(paths)
+    jobs: Sequence[JobStatus] = ()
     with telling("Checking. This can take half a minute if a machine does not answer."):
         try:
             with connect() as client:
-                me = next(node for node in client.status().nodes if node.is_me)
+                status = client.status()
+                me, jobs = next(node for node in status.nodes if node.is_me), status.jobs
                 name, found = me.name, list(client.doctor((me.node,) if local else machines).results)
         except (NoNode, NodeStarts, NodeAsks) as error:
             if machines:
@@ -74,6 +80,10 @@ def doctor(machines: tuple[str, ...], local: bool, everything: bool, as_json: bo
         print_json(DoctorReport(tuple(results)))
     else:
         _print(results, detailed=None if everything or machines else name)
+        if not machines and (notices := list(_held_on_purpose(jobs))):
+            click.echo()
+            print_notices(notices)
+        click.echo(f"\n{_summary(results)}")
     if any(one.severity is Severity.PROBLEM for one in results):
         sys.exit(ExitCode.FRAMES_FAILED)
 
@@ -130,7 +140,22 @@ def _print(results: Sequence[CheckResult], detailed: str | None) -> None:
             click.echo(f"  {click.style(mark, fg=colour)} {one.check:<12}  {one.message}")
             if one.fix:
                 click.echo(f"    {'':<12}  {_fix_line(one)}")
-    click.echo(f"\n{_summary(results)}")
+
+
+def _held_on_purpose(jobs: Sequence[JobStatus]) -> Iterator[Notice]:
+    """These are no warnings, because a user has asked for them. But that user may have forgotten."""
+    shown = [job for job in jobs if not job.hidden]
+    yield from shared_notices(
+        (job.name, problem)
+        for job in shown
+        for problem in job.problems
+        if problem.is_routine and problem.needs_person
+    )
+    if unwritten := [job for job in shown if finishing_command(job)]:
+        names, first = few_names([job.name for job in unwritten]), unwritten[0]
+        yield Notice(
+            f"Nothing is writing the frames of {names}. For {first.name}, run: {finishing_command(first)}"
+        )
 
 
 def _with_few_jobs(results: Sequence[CheckResult]) -> Iterator[CheckResult]:

@@ -4,6 +4,8 @@ offline    checks a machine on which no node is running
 service    checks a running node, and asks the other nodes to check theirs
 farm       compares what the nodes report: firewalls, multicast, clocks, releases and engines
 settings_watch  checks mesh.toml, the renderers and the templates in the background
+overrides  finds the settings that a command has overridden
+ignored_files  finds the job files that a watched folder passes over
 clocks     compares the clocks, and remembers the wrong ones
 clones     finds machines that run as the same node
 probes     tests another member's TCP and UDP port

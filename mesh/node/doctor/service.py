@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import math
 import secrets
-from collections.abc import Callable, Collection, Iterable
+from collections.abc import Awaitable, Callable, Collection, Iterable
 from dataclasses import field, replace
 from pathlib import Path
 
@@ -27,6 +27,7 @@ from mesh.node.doctor.clocks import Offset, WrongClocks, clock_offset
 from mesh.node.doctor.clones import CloneWatch
 from mesh.node.doctor.farm import Examination, FarmComparison, read_line
 from mesh.node.doctor.findings import for_asker
+from mesh.node.doctor.ignored_files import check_ignored_files
 from mesh.node.doctor.local import check_disks, check_machine, check_notify, check_rendering
 from mesh.node.doctor.probes import PortProber
 from mesh.node.doctor.settings_watch import SettingsWatch
@@ -51,6 +52,7 @@ from mesh.wire.journal import (
 ANSWER_SECONDS = 25.0
 _EXPLORE_SECONDS = 10.0
 """How long a node that has just started waits for its search for renderers."""
+_DRIVE_SECONDS = 3.0
 _CHECKUP_SECONDS = 15.0
 """The test frame must end this long after a checkup began, so that the answer is in time."""
 _WATCH_SECONDS = 15.0
@@ -89,6 +91,8 @@ class Doctor:
         """Returns the collector's list."""
         self.folders: Callable[[], list[Path]] = list
         """Returns the folders to which the node delivers frames, or from which it reads scenes."""
+        self.check_deliveries: Callable[[], Awaitable[None]] = trio.lowlevel.checkpoint
+        """Checks that recently delivered files still exist. What it finds becomes a problem of their job."""
         self._asked: dict[tuple[NodeId, int], _Asked] = {}
         self._askers: set[tuple[NodeId, type[_Request]]] = set()
         """Each node may have one open request of each kind."""
@@ -211,6 +215,14 @@ class Doctor:
                 ]
 
             results, opening = await trio.to_thread.run_sync(check, abandon_on_cancel=True)
+            results += self._settings.overridden()
+            with trio.move_on_after(_DRIVE_SECONDS):
+                await self.check_deliveries()
+            with trio.move_on_after(_DRIVE_SECONDS):
+                for watch in config.watch:
+                    results += await trio.to_thread.run_sync(
+                        list, check_ignored_files(watch), abandon_on_cancel=True
+                    )
             with trio.move_on_at(deadline):  # on a busy machine, just starting its processes can take longer
                 rendering = check_rendering(node.paths, config, deadline - trio.current_time())
                 results += await trio.to_thread.run_sync(list, rendering, abandon_on_cancel=True)

@@ -12,9 +12,11 @@ from mesh.config.load import load_config
 from mesh.config.settings import NodeConfig
 from mesh.engines.registry import engines
 from mesh.errors import MeshError
+from mesh.model.doctor import CheckResult
 from mesh.model.problems.kinds import machines, templates
 from mesh.model.problems.problem import Problem
 from mesh.node.doctor.local import unusable_engines
+from mesh.node.doctor.overrides import check_overrides
 from mesh.node.rendering.installed import installed_engines
 from mesh.node.runtime import Node
 
@@ -62,6 +64,9 @@ class SettingsWatch:
         if found != self.problems:
             self.problems = found
             self._node.revision.bump()
+
+    def overridden(self) -> Iterator[CheckResult]:
+        return check_overrides(self._at_start, self._node.config, self._node.core.orders.local.overrides)
 
     def _find(self) -> tuple[Problem, ...]:
         return (*self._file_problems(self._node.paths.config_file), *self._renderers())

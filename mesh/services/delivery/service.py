@@ -36,6 +36,7 @@ from mesh.model.status import ENDED, JobStatus
 from mesh.model.status_problems import ref_of, with_problem
 from mesh.model.verdict import Verdict
 from mesh.node.errors import HomeUnwritable
+from mesh.node.journal.writer import unix_ms
 from mesh.node.status.relations import without_review
 from mesh.packages.errors import BadPackageRequest
 from mesh.services.delivery.baselines import Baselines
@@ -45,6 +46,7 @@ from mesh.services.delivery.earlier_files import unreported_frames
 from mesh.services.delivery.former_packages import former_packages
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.lost_destinations import LostDestinations
+from mesh.services.delivery.missing_files import MissingFiles
 from mesh.services.delivery.place import Place, existing_of, locate
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.succession import Successions
@@ -64,6 +66,9 @@ class NotSubmittedHere(MeshError):
     """Only the machine that submitted {name} can deliver it. Fetch its frames here with: {command}"""
 
     kind = "NotSubmittedHere"
+
+
+_RECENT_MS = 24 * 3600 * 1000
 
 
 class Deliveries:
@@ -125,6 +130,7 @@ class Deliveries:
             on_command_failure=self._announce_command_failure,
         )
         self.problems = self._dispatcher.problems
+        self._missing = MissingFiles(self._deliverers, self._drives, self._announce_missing)
 
     # --- reading --------------------------------------------------------------------------------------
 
@@ -140,7 +146,7 @@ class Deliveries:
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
         place = deliverer.record.place
-        status = self._with_hook_failure(status, deliverer.record)
+        status = self._missing.describe(self._with_hook_failure(status, deliverer.record), deliverer.record)
         return replace(
             with_problem(status, Topic.DELIVERY, deliverer.reason),
             destination=str(place.pattern),
@@ -186,7 +192,19 @@ class Deliveries:
         )
 
     async def on_disk(self, job: JobId) -> FilesOnDisk:
-        return await self.verdicts.on_disk(job, self.detail(job, 0))
+        found = await self.verdicts.on_disk(job, self.detail(job, 0))
+        if found.missing or job in self._missing:
+            with trio.move_on_after(DISK_SECONDS):
+                await self._missing.check(job)
+        return found
+
+    async def check_recent(self) -> None:
+        """Check that the files of the last day's deliveries exist. Older ones have often been archived on purpose."""
+        since = unix_ms() - _RECENT_MS
+        for job in list(self._deliverers):
+            view = self._host.views.job(job, shares=False)
+            if job in self._missing or (view and view.delivery.unix_ms > since):
+                await self._missing.check(job)
 
     async def check_written(self, job: JobId) -> None:
         """An update has found files that are not the job's. If they were written while the node was off, it loses its check mark."""
@@ -497,6 +515,10 @@ class Deliveries:
 
     def _announce_problem(self, job: JobId) -> None:
         self.on_problem(job)
+
+    def _announce_missing(self, job: JobId) -> None:
+        self.on_problem(job)
+        self._host.revision.bump()
 
     def _announce_command_failure(self, job: JobId, reason: str) -> None:
         self.on_command_failure(job, reason)

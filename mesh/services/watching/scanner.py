@@ -13,7 +13,7 @@ from pathlib import Path
 from mesh.api.bodies.core import JobAction
 from mesh.api.bodies.watched import WatchReport
 from mesh.api.errors import RefusedByNode
-from mesh.config.watch import WatchConfig
+from mesh.config.watch import OTHER_TOML, WatchConfig
 from mesh.control.client import Client
 from mesh.jobs.inputs.job_files.reading import MAX_BYTES
 from mesh.model.litter import is_litter
@@ -32,7 +32,6 @@ from mesh.services.watching.status import (
 )
 from mesh.system.path_faults import broken_part
 
-_OTHER_TOML = ("mesh.toml", "pyproject.toml", "blender_manifest.toml")
 _MAX_RETRY_SECONDS = 300.0
 _MAX_ERROR = 400
 _MAX_REFUSED = 100
@@ -135,7 +134,7 @@ class FolderScanner:
         self._warnings.pop(folder, None)
         names = (entry.name for entry in entries)
         yield from (
-            folder / name for name in names if name.lower().endswith(".toml") and name not in _OTHER_TOML
+            folder / name for name in names if name.lower().endswith(".toml") and name not in OTHER_TOML
         )
         for inner in folders:
             yield from self._job_files(Path(inner), depth - 1)

@@ -52,6 +52,17 @@ def _another_folder(lab: Lab) -> dict[str, Path]:
     return {"FOLDER": lab.farm.new_folder("local")}
 
 
+@case(kinds.files_missing)
+def a_clean_up_deletes_a_delivered_frame(lab: Lab) -> Situation:
+    job, file = paused_job(lab)
+    lab.mesh("resume", job)
+    wait_until_written(lab, job)
+    file.unlink()
+    assert "the files of frame 2 were written, but" in lab.run(DESK, "doctor", "--local").stdout
+    assert "✓" not in lab.mesh("jobs")
+    return Situation(job)
+
+
 @case(kinds.command_failed)
 def the_delivery_command_fails(lab: Lab) -> Situation:
     server_is_up = []

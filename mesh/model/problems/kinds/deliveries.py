@@ -149,6 +149,19 @@ def command_failed(job: JobRef, *, reason: str) -> Words:
     )
 
 
+@kind("delivery-files-missing", Outlook.NEEDS_PERSON)
+def files_missing(job: JobRef, *, frames: str) -> Words:
+    """`mesh show`, `mesh doctor` or the web page has found that delivered files are gone. `frames` is empty for a movie or a package."""
+    fixes = (
+        job.for_anyone().command("collect", "--deliver").offer("Restore them"),
+        delete(job).offer("If they were moved on purpose, delete the job"),
+    )
+    files = f"the files of {frames}" if frames else "its files"
+    return Words(
+        "Delivered files are missing", f"{files} were written, but were missing at the last check", fixes
+    )
+
+
 @kind("delivery-frames-unavailable", Outlook.PASSES, Topic.DELIVERY)
 def frames_unavailable(job: JobRef, *, reason: str) -> Words:
     """Rendered frames are on machines that are off, or behind a link that is outside its hours."""
