@@ -6,6 +6,7 @@ import time
 from datetime import datetime
 
 from mesh.model.problems.kinds.machines import machine_subject
+from mesh.model.problems.kinds.services import volume_silent
 from mesh.node.runtime import Node
 from mesh.node.status.network_problems import closed_links
 from mesh.node.status.troubled_machines import TroubledMachines
@@ -14,10 +15,12 @@ from mesh.services.problems.collector import Source
 
 def farm_sources(node: Node, *of_services: Source) -> list[Source]:
     """List a source here if it needs only the node. `NodeService` passes those that are methods of a service."""
+    me = machine_subject(node.me, node.config.name)
     return [
         lambda: filter(None, [node.network_monitor.problem]),
         TroubledMachines(node).problems,
-        lambda: node.health.problems(machine_subject(node.me, node.config.name)),
+        lambda: node.health.problems(me),
+        lambda: [volume_silent(me, volume=name) for name in node.disk.volumes.silent_volumes()],
         lambda: closed_links(node.config.site.links, datetime.fromtimestamp(time.time())),
         *of_services,
     ]

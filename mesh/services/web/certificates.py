@@ -37,6 +37,8 @@ class OwnersCertificate:
         self._files = (Path(certificate).expanduser(), Path(key or certificate).expanduser())
         self._warn = warn
         self._changed = self._versions()
+        self.is_stale = False
+        """The last change of its files could not be loaded."""
         self._context = _server_context(*self._files)
 
     def context(self) -> ssl.SSLContext:
@@ -44,7 +46,9 @@ class OwnersCertificate:
             self._changed = changed
             try:
                 self._context = _server_context(*self._files)
+                self.is_stale = False
             except ValueError as error:
+                self.is_stale = True
                 self._warn(f"The web page keeps its previous certificate: {error}.")
         return self._context
 
@@ -56,6 +60,8 @@ class OwnersCertificate:
 
 class GeneratedCertificate:
     """It is replaced only when it expires, or no longer covers the host in login links."""
+
+    is_stale = False
 
     def __init__(self, folder: Path, node_name: str, host: Callable[[], str], names: Collection[str]) -> None:
         """Raises OSError."""

@@ -22,7 +22,7 @@ from mesh.api.bodies.web import (
 from mesh.api.errors import BadRequest
 from mesh.errors import MeshError
 from mesh.model.problems.kinds.machines import machine_subject
-from mesh.model.problems.kinds.services import web_page_not_served
+from mesh.model.problems.kinds.services import certificate_not_reloaded, web_page_not_served
 from mesh.model.problems.problem import Problem
 from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.services.web.errors import (
@@ -84,6 +84,8 @@ class WebService:
     def problems(self) -> list[Problem]:
         """A port that could not be opened is missed until it is opened after all, or is no longer wanted."""
         machine = machine_subject(self.host.node, self.host.name)
+        if (site := self._sites.get(True)) and site.tls and site.tls.is_stale:
+            return [certificate_not_reloaded(machine)]
         return [
             web_page_not_served(machine, reason=reason)
             for shared, reason in self._start_errors.items()

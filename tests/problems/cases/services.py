@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import errno
 import os
-from unittest.mock import patch
+from unittest.mock import Mock, patch
+
+import trio
 
 from mesh.model.problems.kinds import services as kinds
+from mesh.node.storage.volumes.reader import VolumeReader
 from mesh.services.cloud.commands import ProviderFailed
 from mesh.services.cloud.providers import ScriptProvider
+from mesh.services.web.certificates import GeneratedCertificate, OwnersCertificate
 from tests.problems.job_steps import for_good, wait_for_problem
 from tests.problems.lab import Lab
 from tests.problems.machine_steps import during, id_of, restart, restart_with
@@ -74,3 +78,29 @@ def the_provider_refuses_to_start_a_machine(lab: Lab) -> Situation:
     return Situation(
         rack, seen_on=RACK, otherwise=lambda: start.configure_mock(side_effect=None), views=("api",)
     )
+
+
+@case(kinds.volume_silent)
+def a_read_from_a_volume_hangs(lab: Lab) -> Situation:
+    answer = for_good(lab, patch.object(VolumeReader, "silent_volumes", return_value=["projects"]))
+    return Situation(id_of(lab, DESK), otherwise=answer)
+
+
+@case(kinds.certificate_not_reloaded)
+def a_renewal_leaves_half_a_certificate(lab: Lab) -> Situation:
+    GeneratedCertificate(lab.folder, DESK, lambda: "localhost", ())
+    file = lab.folder / "certificate.pem"
+    whole, certificate = file.read_bytes(), OwnersCertificate(str(file), "", lambda _: None)
+
+    async def serve(_service, _shared, task_status) -> None:
+        task_status.started(Mock(tls=certificate, url="https://localhost"))
+        await trio.sleep_forever()
+
+    def renew(content: bytes) -> None:
+        file.write_bytes(content)
+        certificate.context()
+
+    for_good(lab, patch("mesh.daemon.node_service.NodeService._serve_site", serve))
+    restart(lab, DESK)
+    renew(whole[:100])
+    return Situation(id_of(lab, DESK), otherwise=lambda: renew(whole))

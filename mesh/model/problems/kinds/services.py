@@ -1,5 +1,8 @@
 """Services that a machine is set up for, and that do not work although its node runs."""
 
+# The subject and the facts go into the problem, even if the words do not use them.
+# ruff: noqa: ARG001
+
 from __future__ import annotations
 
 from mesh.errors import marked
@@ -45,3 +48,22 @@ def cloud_failing(machine: ProblemSubject, remedy: str, *, reason: str) -> Words
     """This machine cannot start, use or stop the machines of `[site.cloud]`."""
     restart = advice("If you change [site.cloud] in mesh.toml, " + restart_words(machine.name))
     return Words("Cloud machines do not work", reason, (advice(remedy), restart))
+
+
+@kind("web-certificate-not-reloaded", Outlook.NEEDS_PERSON)
+def certificate_not_reloaded(machine: ProblemSubject) -> Words:
+    """The files of the web page's certificate have changed, and the node cannot use the new ones."""
+    fix = advice(
+        "Let `certificate` and `key` under [web] in mesh.toml hold a PEM certificate and its unencrypted key, which the "
+        "node's user can read. The page loads them at its next visit"
+    )
+    sentence = "its web page keeps its previous certificate, because the new one cannot be loaded"
+    return Words("New web certificate is not used", sentence, (fix,))
+
+
+@kind("volume-silent", Outlook.NEEDS_PERSON)
+def volume_silent(machine: ProblemSubject, *, volume: str) -> Words:
+    """A read from a shared volume has not returned. Jobs continue, but get their files over the network."""
+    sentence = f"the volume {volume} does not respond, so its files are fetched from other machines"
+    fix = advice("Check its server and its mount. The volume is used again as soon as it responds")
+    return Words(f"Volume does not respond: {volume}", sentence, (fix,))

@@ -101,6 +101,10 @@ class VolumeReader:
         """The marks of files that were read in vain, so that they are not read again while they are unchanged."""
         self._last_listing: tuple[tuple[Digest, NodeId], dict[str, VolumeFile]] | None = None
 
+    def silent_volumes(self) -> list[str]:
+        """Return the names of the volumes from which a read has not returned. It touches none of them."""
+        return [name for name, copying in self._hanging.items() if copying.hangs()]
+
     async def read(self, selection: FileSelection, files: Sequence[TreeEntry]) -> bool:
         """Store those of the selected files that are on volumes. Returns whether there were any to try.
 
@@ -108,7 +112,7 @@ class VolumeReader:
         """
         listed = await trio.to_thread.run_sync(self._lacking, selection, files) if self._mounts else {}
         for name, some in listed.items():
-            if not (name in self._hanging and self._hanging[name].hangs()):
+            if name not in self.silent_volumes():
                 await self._read_volume(name, selection, some)
         return bool(listed)
 
