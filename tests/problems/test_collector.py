@@ -5,6 +5,7 @@ from __future__ import annotations
 from mesh.daemon.node_service import NodeService
 from mesh.model.problems.problem import Outlook
 from mesh.model.verdict import Verdict
+from mesh.services.watching.conditions import without_folders
 from tests.problems.lab import linux_only, new_lab, until
 
 pytestmark = linux_only
@@ -36,3 +37,11 @@ def test_the_list_starts_with_what_can_never_pass_and_ends_with_what_is_routine(
             (behind, Outlook.NEEDS_PERSON, False),
             (paused, Outlook.NEEDS_PERSON, True),
         ]
+
+
+def test_the_error_of_a_watched_job_file_names_no_folder_outside(tmp_path):
+    error = f"{tmp_path / 'a.blend'} writes to /srv/secret/out, which is outside {tmp_path}. See a/b/c."
+    assert (
+        without_folders(error, tmp_path)
+        == f"a.blend writes to …/out, which is outside {tmp_path.name}. See a/b/c."
+    )

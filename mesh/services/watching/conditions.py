@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import os
+import re
 from collections.abc import Callable, Iterator
 from enum import StrEnum
 from pathlib import PurePath
@@ -12,6 +13,13 @@ from mesh.lazy.dataclasses import dataclass
 from mesh.model.problems.kinds import drives as kinds
 from mesh.model.problems.problem import Problem, ProblemSubject, SubjectKind
 from mesh.model.words import harmless
+
+_FOLDERS = re.compile(r"""(?<![^\s'"(`=])(?:[A-Za-z]:|\\)?[/\\](?:[^\s/\\]+[/\\])+""")
+
+
+def without_folders(text: str, root: PurePath) -> str:
+    """Make paths in the watched folder relative, and shorten all others to their last part."""
+    return _FOLDERS.sub("…/", text.replace(f"{root}{os.sep}", "").replace(str(root), root.name))
 
 
 class WatcherState(StrEnum):

@@ -20,7 +20,7 @@ from mesh.model.litter import is_litter
 from mesh.model.status import ENDED, MeshStatus, NodeState
 from mesh.services.watching.attempt import Submitter, attempt, submit_in_child
 from mesh.services.watching.claims import LEASE_SECONDS, SeenClaim, current_claim
-from mesh.services.watching.conditions import FolderCondition
+from mesh.services.watching.conditions import FolderCondition, without_folders
 from mesh.services.watching.status import (
     FileStatus,
     WatchState,
@@ -64,7 +64,7 @@ class FolderScanner:
     def condition(self) -> FolderCondition:
         """As of the last scan."""
         refused = sorted((file.name, reason) for file, reason in self._refused.items())[:_MAX_REFUSED]
-        reason = refused[0][1].replace(f"{self._root}{os.sep}", "") if refused else ""
+        reason = without_folders(refused[0][1], self._root) if refused else ""
         return FolderCondition(
             self._root_error,
             tuple(name for name, _ in refused),
