@@ -23,7 +23,10 @@ def test_the_last_job_of_a_chain_offers_to_resume_the_first(tmp_path):
 
 def test_a_movie_has_the_error_of_its_segments_in_its_problem_and_its_logs(tmp_path):
     error = FailedHere(reason="frame 2 is 128x72")
-    with new_lab(tmp_path) as lab, patch("mesh.engines.movie.session.MovieSession.render", side_effect=error):
+    with (
+        new_lab(tmp_path) as lab,
+        patch("mesh.engines.movie.session.MovieSession.process", side_effect=error),
+    ):
         shot = lab.submit("--movie", lab.folder / "shot.mp4", "--fps", 24)
         (movie,) = lab.client().job(shot).movies
         problem = wait_for_problem(lab, movie.job, "job-input-failed")

@@ -46,13 +46,13 @@ from mesh.services.delivery.earlier_files import unreported_frames
 from mesh.services.delivery.former_packages import former_packages
 from mesh.services.delivery.host import DeliveryHost
 from mesh.services.delivery.lost_destinations import LostDestinations
-from mesh.services.delivery.missing_files import MissingFiles
 from mesh.services.delivery.place import Place, existing_of, locate
 from mesh.services.delivery.record import DeliveryRecord, PackageOrder, frames_in
 from mesh.services.delivery.succession import Successions
 from mesh.services.delivery.takeover import Takeovers
 from mesh.services.delivery.threads import DISK_SECONDS, in_own_thread
 from mesh.services.delivery.uptime import Uptime
+from mesh.services.delivery.vanished_files import VanishedFiles
 from mesh.services.delivery.verdicts import VerdictTracker
 from mesh.services.shelf import Shelf
 from mesh.system.real_paths import current_mount
@@ -130,7 +130,7 @@ class Deliveries:
             on_command_failure=self._announce_command_failure,
         )
         self.problems = self._dispatcher.problems
-        self._missing = MissingFiles(self._deliverers, self._drives, self._announce_missing)
+        self._missing = VanishedFiles(self._deliverers, self._drives, self._announce_missing)
 
     # --- reading --------------------------------------------------------------------------------------
 

@@ -21,7 +21,7 @@ from mesh.services.delivery.record import DeliveryRecord, frames_in
 from mesh.services.delivery.threads import in_own_thread
 
 
-class MissingFiles:
+class VanishedFiles:
     def __init__(
         self, deliverers: Mapping[JobId, Deliverer], drives: Drives, on_change: Callable[[JobId], None]
     ) -> None:
