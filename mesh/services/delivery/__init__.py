@@ -17,6 +17,7 @@
     confirming.py checks that files hold their results, so that the farm may evict those
     takeover.py   has jobs notice that their files were replaced
     lost_destinations.py ends the deliveries that a restored data folder knows only from the farm
+    vanished_files.py    remembers the delivered files that a check has found missing
     verdicts.py   traces the inputs of this machine's jobs, and publishes what it finds
     versions.py   asks the shots' histories how those jobs follow each other
     place.py      the destination on the disk: its file names, its mount and its work folder
