@@ -19,12 +19,12 @@ def broken_part(folder: Path, name: Callable[[Path], str] = str) -> str:
     try:
         return "" if stat.S_ISDIR(part.stat().st_mode) else f"{name(part)} is a file, not a folder"
     except OSError as error:
-        with suppress(OSError):
-            link = f"{name(part)} is a link to {name(part.readlink())}"
-            if isinstance(error, FileNotFoundError):
-                return f"{link}, which does not exist"
-            return f"{link}, which cannot be opened ({error.strerror})"
-    return ""
+        if not os.path.islink(part):
+            return ""
+        # The target is left out, because viewers of the web page read this too.
+        if isinstance(error, FileNotFoundError):
+            return f"{name(part)} is a link whose target does not exist"
+        return f"{name(part)} is a link whose target cannot be opened ({error.strerror})"
 
 
 def why_unwritable(folder: Path, reason: str | None) -> str:

@@ -69,7 +69,7 @@ def test_an_error_is_explained_by_what_the_path_shows(tmp_path, monkeypatch):
     file.touch()
     monkeypatch.setattr(os, "access", lambda *_: False)  # root may write anywhere
     for folder, number, expected in (
-        (link / "shot", errno.EEXIST, f"{link} is a link to {tmp_path / 'moved'}, which does not exist"),
+        (link / "shot", errno.EEXIST, f"{link} is a link whose target does not exist"),
         (file / "shot", errno.ENOTDIR, f"{file} is a file, not a folder"),
         (tmp_path / "new", errno.EROFS, f"{tmp_path} is on a drive that is mounted read-only"),
         (tmp_path / "new", errno.EACCES, f"{tmp_path} has the permissions drwx------ and belongs to"),
