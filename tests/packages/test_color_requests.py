@@ -144,6 +144,24 @@ def test_a_supplement_has_the_colours_of_its_original(tmp_path):
     assert features_of(encoding_options(reduced)) & Feature.COLOR
 
 
+@pytest.mark.parametrize(("release", "display"), [("0.5.0", ""), ("0.6.0", "display-p3")])
+@pytest.mark.parametrize("file", ["*.exr", "*.tif"])
+def test_a_supplement_ignores_the_scenes_display_if_its_original_has(
+    release, display, file, tmp_path, monkeypatch
+):
+    plain, (first, second) = Packager.of(ImfSettings(), SIZE), (tmp_path / "first", tmp_path / "second")
+    with monkeypatch.context() as earlier:
+        earlier.setattr("mesh.packages.writing.inventory.CREATOR", f"render-mesh {release}")
+        plain.write(first, encoded(plain, lit(100, 1)))
+    plain.write(second, encoded(plain, lit(50, 1)), earlier=[first])
+    source = replace(scene("display-p3"), picture=Picture(*SIZE, files=(file,)))
+
+    for options in (f"supplement-to={first}", f"supplement-to={second} original={first}"):
+        package = checked(source, "imf", options, tmp_path)
+        assert encoding_options(package).view.display_space == display
+        assert any("true colours" in text for text in package.warnings) == (not display)
+
+
 def test_a_package_is_a_source_in_its_own_colours(tmp_path):
     PQ.write(tmp_path, encoded(PQ, lit(100, 1)))
     frames = PackageSource(tmp_path, (), "", "").frames

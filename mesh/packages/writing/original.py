@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
@@ -22,6 +23,8 @@ from mesh.packages.reading.timed_text import read_timed_text
 from mesh.packages.reading.xml_files import descendant_text, read_xml, text
 from mesh.packages.settings import PackageMetadata, PlannedSound, TextKey
 from mesh.packages.standards import SAMPLE_BYTES, SAMPLE_RATE
+
+_EARLY_CREATOR = re.compile(r".* 0\.[0-5]\.[^ ]*")
 
 
 class Original:
@@ -56,6 +59,12 @@ class Original:
         self.sounds = tuple(map(self._sound_track, range(len(self.playlist.sound_tracks()))))
         self.texts = dict(self._text_track(one, track) for one in versions for track in one.text_tracks())
         """The track file of each reel."""
+
+    @property
+    def ignores_displays(self) -> bool:
+        """Whether its first version is from a release up to 0.5.0. Those took every Blender scene's display for sRGB."""
+        asset_maps = (read_xml(folder.asset_map.path) for folder in self._package.folders)
+        return any(_EARLY_CREATOR.fullmatch(text(root, "Creator")) for root in asset_maps)
 
     def _text_track(
         self, playlist: Playlist, track: list[TrackSequence | None]

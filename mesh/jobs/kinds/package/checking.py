@@ -17,7 +17,13 @@ from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.kinds.movie.looks import NO_VARIABLES, check_colorspace, with_look
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames, names_images
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
-from mesh.jobs.kinds.package.colors import check_supplement, is_hdr, reduction_note, with_colors
+from mesh.jobs.kinds.package.colors import (
+    as_in_original,
+    check_supplement,
+    is_hdr,
+    reduction_note,
+    with_colors,
+)
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.jobs.kinds.package.sounds import (
     SoundReader,
@@ -115,6 +121,7 @@ def check_package(
         source = _with_options(source.for_display(scene_view), request, variables)
         source.check()
         original = _read_original(request)
+        source = as_in_original(source, original)
         frames = _frame_format(request, source, original)
         reels = _reels(request, source.frames, frames, original)
         timed_for = movie.rate if movie else frames.rate

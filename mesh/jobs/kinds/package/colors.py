@@ -9,10 +9,12 @@ from mesh.jobs.kinds.movie.colors import names_hdr
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.package.request import PackageRequest
 from mesh.media.output_spaces import OutputSpace
+from mesh.media.settings import ViewTransform
 from mesh.packages.color_choices import imf_space_holding, mastering_display, output_space
 from mesh.packages.errors import BadPackageRequest
 from mesh.packages.frame_format import ColorModel, FrameFormat
 from mesh.packages.settings import DcpSettings, ImfSettings
+from mesh.packages.writing.original import Original
 from mesh.packages.writing.package import WrittenPackage
 
 _REC709 = OutputSpace.REC709
@@ -67,6 +69,18 @@ def _imf_space(asked: OutputSpace | None, own: OutputSpace | None, settings: Imf
     if asked is OutputSpace.SOURCE and own is not None:
         return imf_space_holding(own, settings.color or ColorModel.RGB)
     return asked or _REC709
+
+
+def as_in_original(source: FrameSource, original: Original | None) -> FrameSource:
+    """Read the frames as the original's release did. Otherwise the colours would jump at each frame that is replaced."""
+    is_tagged = source.picture.files[:1] == ("*.png",)
+    if original is None or is_tagged or not (source.view.display_space and original.ignores_displays):
+        return source
+    warning = (
+        "an earlier release has made the original without regard to the scene's display, and the supplement matches "
+        "it. For the scene's true colours, write a complete package"
+    )
+    return replace(source.for_display(ViewTransform()), warnings=(*source.warnings, warning))
 
 
 def check_supplement(settings: DcpSettings | ImfSettings, source: FrameSource, original: FrameFormat) -> None:
