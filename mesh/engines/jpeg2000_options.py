@@ -54,7 +54,7 @@ class Jpeg2000Options:
     source: SourceOverrides | None = added(None, Feature.SOURCE_TAGS)
     """It is None only if nodes of 0.2.0 would convert every frame correctly."""
     is_tone_mapped: bool = added(False, Feature.COLOR)
-    """Whether an HDR source supplements a BT.709 package. The format alone would not keep older nodes off that job."""
+    """Whether an HDR source goes into a format that every release writes. The format alone would not keep older nodes off that job."""
 
     @property
     def assumes_bt709(self) -> bool:

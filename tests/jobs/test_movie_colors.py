@@ -16,7 +16,7 @@ from mesh.errors import MeshError
 from mesh.jobs.kinds.movie.colors import NeedsMoreBits
 from mesh.jobs.kinds.movie.looks import with_look
 from mesh.jobs.kinds.movie.planning import MoviePlan
-from mesh.jobs.kinds.movie.sources import FrameSource
+from mesh.jobs.kinds.movie.sources import FrameSource, folder_frames
 from mesh.jobs.kinds.movie.wish import MovieWish
 from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
 from mesh.jobs.results.recipes import Records
@@ -67,6 +67,14 @@ def test_an_ordinary_movie_has_the_options_of_earlier_releases():
 )
 def test_older_nodes_get_no_segment_of_any_other_movie(movie):
     assert features_of(MoviePlan.of(JOB, movie).options) & Feature.COLOR
+
+
+@pytest.mark.parametrize("view", [None, View.AGX])
+def test_older_nodes_get_no_segment_of_a_folder_that_is_tagged_as_hdr(view, tmp_path):
+    write_image(tmp_path / "a.1.png", tags=DISPLAYS["pq"].tags)
+    source = with_look(folder_frames(tmp_path), Look(view or View.STANDARD), is_view_chosen=view is not None)
+
+    assert features_of(MoviePlan.of(source, wish(rate=Fraction(24))).options) & Feature.COLOR
 
 
 def test_a_view_for_hdr_frames_gives_what_it_gave():

@@ -18,6 +18,7 @@ from mesh.jobs.spec.package_values import request_of
 from mesh.media.settings import ViewTransform
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
+from mesh.model.look import Look, View
 from mesh.model.traits import Picture
 from mesh.packages.color_choices import parse_mastering
 from mesh.packages.encoding.frames import FrameEncoder
@@ -80,6 +81,14 @@ def test_the_colours_of_a_wide_source(source, kind, options, result, note, tmp_p
     assert [text.endswith(note) for text in package.color_notes] == [True] * bool(note)
     is_as_before = (source, result) == ("display-p3", "rec709")
     assert bool(features_of(encoding_options(package)) & Feature.COLOR) != is_as_before
+
+
+def test_older_nodes_get_no_hdr_frame_that_a_view_converts(tmp_path):
+    write_image(tmp_path / "frames/a.1.png", tags=DISPLAYS["pq"].tags)
+    request = ShotPackageRequest((f"imf={tmp_path / 'new'}", "fps=24"), Look(View.FILMIC))
+    package = check_package(request_of(str(tmp_path / "frames"), request), None)
+    assert package.source.own_space == "rec709"
+    assert features_of(encoding_options(package)) & Feature.COLOR
 
 
 @pytest.mark.parametrize("source", ["rec709", scene("")], ids=["folder", "scene"])

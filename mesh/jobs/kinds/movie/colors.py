@@ -47,13 +47,15 @@ def for_nodes(source: FrameSource, settings: MovieSettings) -> MovieSettings:
     """Return the settings for the job. Nodes resolve `source` themselves, unless the frames have been read here."""
     if settings.colorspace is OutputSpace.SOURCE and source.descriptions:
         return replace(settings, colorspace=source.own_space)
-    if (
-        settings.colorspace is None
-        and names_hdr(source.overrides)
-        and not (source.has_chosen_view or source.view.ocio)
-    ):
-        return replace(settings, colorspace=OutputSpace.REC709)  # earlier releases would clip it
+    was_clipped = names_hdr(source.overrides) and not (source.has_chosen_view or source.view.ocio)
+    if settings.colorspace is None and (was_clipped or has_hdr_tags(source)):
+        return replace(settings, colorspace=OutputSpace.REC709)  # naming it keeps the job from older nodes
     return settings
+
+
+def has_hdr_tags(source: FrameSource) -> bool:
+    """Whether the files themselves state PQ or HLG. Nodes up to 0.5.0 refuse those, with any view."""
+    return any(one.color in color_spaces.HDR and not one.is_color_overridden for one in source.descriptions)
 
 
 def names_hdr(overrides: SourceOverrides) -> bool:

@@ -22,7 +22,7 @@ from mesh.engines.jpeg2000_options import (
 from mesh.engines.options import pack
 from mesh.engines.registry import engine
 from mesh.jobs.files.sending import Progress, store_scene
-from mesh.jobs.kinds.movie.colors import names_hdr
+from mesh.jobs.kinds.movie.colors import has_hdr_tags, names_hdr
 from mesh.jobs.kinds.movie.submitting import view_files, written_file
 from mesh.jobs.kinds.package.checking import CheckedPackage
 from mesh.jobs.kinds.package.colors import is_hdr
@@ -42,6 +42,7 @@ def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
         excerpt = MovieExcerpt(
             source.frames[0] - 1, movie.rate.as_integer_ratio(), movie.start.as_integer_ratio()
         )
+    was_refused = has_hdr_tags(source) or (is_hdr(source) and not names_hdr(source.overrides))
     return Jpeg2000Options(
         checked.plan.format,
         count,
@@ -51,9 +52,7 @@ def encoding_options(checked: CheckedPackage) -> Jpeg2000Options:
         extension=source.picture.files[0][1:] if source.files and not movie else "",
         movie=excerpt,
         source=source.job_overrides(is_deep=True),
-        is_tone_mapped=checked.plan.format.colorspace is None
-        and is_hdr(source)
-        and not names_hdr(source.overrides),
+        is_tone_mapped=checked.plan.format.colorspace is None and was_refused,
     )
 
 
