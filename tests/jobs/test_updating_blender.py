@@ -15,12 +15,15 @@ from mesh.engines.blender import plan as plans
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.contract import Build
 from mesh.errors import Mistakes
+from mesh.jobs.kinds.package.checking import check_package
 from mesh.jobs.planning.caller import Caller
+from mesh.jobs.planning.movies import planned_source
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.shot_requests import shot_request
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.json_specs import spec_from_json
+from mesh.jobs.spec.package_values import request_of
 from mesh.system.real_paths import real_path
 from tests.engines.test_blender import FACTS
 from tests.jobs.test_updating import update
@@ -92,6 +95,20 @@ def test_passes_that_are_no_longer_kept_are_named_and_hold_no_frame(image):
     assert (shot.frames, "shot.0003.passes.exr" in " ".join(shot.left)) == ("", True)
     history = ShotLoader(Records(Paths.locate()), ()).at("shot", real_path("out"), "shot.####")
     assert [history.holder(frame) for frame in (1, 2, 3)] == [history.current] * 3
+
+
+def test_the_node_accepts_the_package_of_an_srgb_scene_that_keeps_its_colours():
+    save_shot(size=[64, 64], file_size=[64, 64])
+    spec, mistakes = spec_from_json({"file": "shot.blend", "imf": "imf", "colorspace": "source"}), Mistakes()
+    with Planner(Caller(Paths.locate(), lambda _spec: nullcontext())) as planner:
+        (job,) = planner.together(planner.plan(spec, mistakes), mistakes)
+        mistakes.tell()
+        of_its_job = replace(planned_source(job, job.scene.prepared), knows_display=False)
+    order = job.package.request
+
+    checked = check_package(request_of("", order), None, planned=of_its_job, scene_view=order.scene_view)
+
+    assert checked.plan.format.colorspace is None
 
 
 def test_an_update_of_the_frame_at_a_cut_keeps_the_frame_of_the_animation():

@@ -83,7 +83,7 @@ class ShotPackageRequest:
     update: bool = False
     """As in `Destination`."""
     scene_view: ViewTransform | None = None
-    """Only its display counts. That is for frames that a release up to 0.5.0 has rendered, whose job does not record it."""
+    """Only its display counts. A job does not record that if it is sRGB, or if a release up to 0.5.0 has submitted it."""
 
     OMITTED_IF_EMPTY = ("scene_view",)
 

@@ -70,7 +70,8 @@ def checked_package(job: PlannedJob) -> PlannedJob:
         return job
     source = planned_source(job, job.scene.prepared)
     checked = check_package(request, None, planned=source)
-    if source.view.display_space:
+    # The node cannot tell an sRGB display from one that was never recorded, and `--colorspace source` depends on that.
+    if source.view.display_space or (source.knows_display and request.settings.colorspace):
         display = ViewTransform(display_space=source.view.display_space, mastering=source.view.mastering)
         job = replace(
             job, package=replace(job.package, request=replace(job.package.request, scene_view=display))
