@@ -77,6 +77,13 @@ def test_older_nodes_get_no_segment_of_a_folder_that_is_tagged_as_hdr(view, tmp_
     assert features_of(MoviePlan.of(source, wish(rate=Fraction(24))).options) & Feature.COLOR
 
 
+def test_rendered_light_is_converted_to_a_chosen_colour_space_also_for_8_bits():
+    light = replace(JOB, picture=Picture(64, 64))
+
+    assert MoviePlan.of(light, wish()).options.source is None
+    assert MoviePlan.of(light, wish(colorspace=OutputSpace.DISPLAY_P3)).options.source is not None
+
+
 def test_a_view_for_hdr_frames_gives_what_it_gave():
     movie = wish(overrides=SourceOverrides("pq"))
     source = with_look(movie.as_read(JOB), Look(View.STANDARD), is_view_chosen=True)

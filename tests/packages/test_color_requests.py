@@ -18,7 +18,7 @@ from mesh.jobs.spec.package_values import request_of
 from mesh.media.settings import ViewTransform
 from mesh.model.extensible import features_of
 from mesh.model.features import Feature
-from mesh.model.look import Look, View
+from mesh.model.look import Look, OcioView, View
 from mesh.model.traits import Picture
 from mesh.packages.color_choices import parse_mastering
 from mesh.packages.encoding.frames import FrameEncoder
@@ -81,6 +81,21 @@ def test_the_colours_of_a_wide_source(source, kind, options, result, note, tmp_p
     assert [text.endswith(note) for text in package.color_notes] == [True] * bool(note)
     is_as_before = (source, result) == ("display-p3", "rec709")
     assert bool(features_of(encoding_options(package)) & Feature.COLOR) != is_as_before
+
+
+def test_rendered_light_has_the_colours_of_its_opencolorio_display(tmp_path):
+    look = Look(ocio=OcioView("ocio://default", "Rec.2100-PQ - Display"))
+
+    def colors(kind, *options):
+        request = request_of("", ShotPackageRequest((f"{kind}={tmp_path / 'new'}", *options), look))
+        light = replace(TEMPLATE, picture=Picture(*SIZE))
+        return check_package(request, None, planned=light).plan.format.colorspace
+
+    assert colors("imf") is None
+    assert colors("imf", "colorspace=rec709") == "rec709"
+    assert colors("dcp", "colorspace=source") == "rec2020"
+    with pytest.raises(BadPackageRequest, match="Name the result"):
+        colors("imf", "colorspace=source")
 
 
 def test_older_nodes_get_no_hdr_frame_that_a_view_converts(tmp_path):

@@ -26,7 +26,7 @@ def check_colors(source: FrameSource, settings: MovieSettings, look: Look) -> No
     space = settings.colorspace
     if space is None or settings.is_deep:
         return
-    result = _own_space(source, look) if space is OutputSpace.SOURCE else space
+    result = as_viewed(source, look).own_space if space is OutputSpace.SOURCE else space
     if result is None:
         what: str = marked("The frames' colour space is not known yet, so keeping it")
     elif result.is_hdr:
@@ -38,7 +38,7 @@ def check_colors(source: FrameSource, settings: MovieSettings, look: Look) -> No
 
 def color_notes(source: FrameSource, settings: MovieSettings, look: Look) -> tuple[str, ...]:
     """Return the note for a movie that loses colours although the user has not chosen that."""
-    own = _own_space(source, look)
+    own = as_viewed(source, look).own_space
     is_chosen = settings.colorspace or settings.tags or source.view.ocio or source.has_chosen_view
     return () if is_chosen or own in (None, OutputSpace.REC709) else (reduction_note(own),)
 
@@ -62,6 +62,7 @@ def names_hdr(overrides: SourceOverrides) -> bool:
     return color_spaces.named(overrides.colorspace) in color_spaces.HDR
 
 
-def _own_space(source: FrameSource, look: Look) -> OutputSpace | None:
-    """The built-in renderer's pixels get their view from the look."""
-    return None if look.ocio and not source.picture.files else source.own_space
+def as_viewed(source: FrameSource, look: Look) -> FrameSource:
+    """Return the source from which to judge the colours. The built-in renderer's pixels get their view from the look."""
+    is_pixels = not (source.picture.files or source.files)
+    return replace(source, view=replace(source.view, ocio=look.ocio)) if is_pixels and look.ocio else source

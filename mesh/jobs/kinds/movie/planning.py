@@ -48,7 +48,8 @@ class MoviePlan:
             burn_in=wish.burn_in,
             extension=source.picture.files[0][1:] if source.files and not source.package else "",
             package=source.package,
-            source=source.job_overrides(is_deep=settings.is_deep),
+            # The 8-bit images that older nodes make of rendered light would lose a wide gamut and the display of a view.
+            source=source.job_overrides(is_deep=settings.is_deep or settings.colorspace is not None),
             frame_file=wish.frame_file,
         )
         return cls(source, wish, options)

@@ -14,6 +14,7 @@ from typing import TYPE_CHECKING
 from mesh.api.client import ApiClient
 from mesh.engines.jpeg2000_options import MOVIE_FILE
 from mesh.errors import ExitCode, MeshError, Mistakes, marked
+from mesh.jobs.kinds.movie.colors import as_viewed
 from mesh.jobs.kinds.movie.looks import NO_VARIABLES, check_colorspace, with_look
 from mesh.jobs.kinds.movie.sources import FrameSource, NoMovieFrames, folder_frames, job_frames, names_images
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan
@@ -246,7 +247,8 @@ def _frame_format(request: PackageRequest, source: FrameSource, original: Origin
                     name=source.name,
                 )
             )
-        return with_colors(request.settings, source).frame_format(size, Fraction(rate))
+        settings = with_colors(request.settings, as_viewed(source, request.look))
+        return settings.frame_format(size, Fraction(rate))
     frames = original.format
     check_supplement(request.settings, source, frames)
     same = request.settings.of(frames)
