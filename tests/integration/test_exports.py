@@ -8,6 +8,7 @@ import json
 import random
 import sys
 import wave
+from dataclasses import replace
 from pathlib import Path
 from zipfile import ZipFile
 
@@ -23,6 +24,7 @@ from mesh.blocks.split import VOLUMES_FILE
 from mesh.engines.file_map import MAP_FILE
 from mesh.jobs.inputs.archives.reading import open_archive
 from mesh.media.description import SourceOverrides
+from mesh.media.output_spaces import OutputSpace
 from mesh.model.features import Feature
 from mesh.model.look import Look, OcioView
 from mesh.packages.reading.package import read_package
@@ -184,6 +186,27 @@ def test_an_export_that_outgrows_the_limit_fails_and_leaves_no_file(node, client
         client.save_export(export.id, "large.zip")
     assert not Path("large.zip").exists()
     client.discard_export(export.id)
+
+
+def test_an_exported_package_and_a_movie_get_the_colours_of_their_request(client):
+    imf = PackageExportRequest("shot", PackageStandard.IMF, fps="24")
+    client.save_export(
+        client.export_package(replace(imf, colorspace=OutputSpace.PQ_P3, mastering_display="p3,600")).id,
+        "hdr.zip",
+    )
+    ZipFile("hdr.zip").extractall()
+    colors = verify(Path("shot_imf")).colors
+    assert (colors.colorspace, colors.mastering_peak) == ("pq-p3", 600)
+
+    reduced = ended(client, client.export_package(replace(imf, source=SourceOverrides("display-p3"))))
+    client.discard_export(reduced.id)
+    assert reduced.state is ExportState.READY, reduced.message
+    assert ["clips them to BT.709" in note for note in reduced.notes] == [True]
+
+    request = MovieRequest(preset="prores422", fps="24", colorspace=OutputSpace.HLG)
+    movie = client.wait(client.make_movie("shot", request).movie.hex()).job
+    with av.open(io.BytesIO(b"".join(client.movie(movie)))) as file:
+        assert next(file.decode(video=0)).color_trc == 18
 
 
 def test_a_job_s_movie_takes_an_uploaded_sound_but_no_path(client):
