@@ -67,6 +67,7 @@ def test_a_shot_s_subtitles_stay_on_their_frames_when_it_is_resubmitted(mesh, cl
     texts = ("--subtitles", "a.de.srt", "--captions", "b.srt", "--caption-language", "en")
     printed = mesh("submit", *SHOT, *waits, *texts, "--movie", "a.mp4", "--imf", "imf")
     assert waits or "a.de.srt is not Unicode, and was read as cp1252" in printed
+    assert waits or "Warning from" not in printed, "the package repeats what the planner has noted"
     assert in_movie("a.mp4") == {"deu": CUES, "eng": CUES[:1]}
     assert in_package("imf") == {"de subtitles": CUES, "en captions": CUES[:1]}
     if not waits:

@@ -38,10 +38,18 @@ _PAUSE_FOR_A_JOB, _MAX_PAUSE = 0.03, 3.0
 
 class NodeWriting:
     def __init__(
-        self, client: Client, *, as_json: bool, accepts_old: bool = False, has_summary: bool = False
+        self,
+        client: Client,
+        *,
+        as_json: bool,
+        accepts_old: bool = False,
+        has_summary: bool = False,
+        noted: Iterable[str] = (),
     ) -> None:
         """`accepts_old` means that the user has named a source that was already outdated or resubmitted. If the command
-        `has_summary`, that explains failures and unfinished jobs, and the progress is brief."""
+        `has_summary`, that explains failures and unfinished jobs, and the progress is brief. `noted` are the notes that
+        it has printed while planning. A package repeats those about its sound as warnings."""
+        self._noted = tuple(f": {text}" for text in noted)
         self._brief = BriefProgress() if has_summary else None
         self._warnings: set[str] = set()
         self._client, self._as_json, self._accepts_old = client, as_json, accepts_old
@@ -157,7 +165,7 @@ class NodeWriting:
 
     def _report_warnings(self, job: JobStatus) -> None:
         for warning in scene_warnings(job):
-            if warning not in self._warnings:
+            if warning not in self._warnings and not warning.endswith(self._noted):
                 self._warnings.add(warning)
                 click.echo(harmless(f"Warning from {warning}"), err=True)
 

@@ -38,6 +38,8 @@ class Awaited:
     movies: Sequence[MovieJobs] = ()
     package: JobId | None = None
     shown_pattern: str = ""
+    notes: Sequence[str] = ()
+    """Those that the command has printed while planning it."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,7 +113,12 @@ def wait_for_parts(waiting: CommandWait, jobs: Sequence[Awaited], code: ExitCode
         return code
     from mesh.cli.following.node_writing import NodeWriting
 
-    writing = NodeWriting(waiting.node.client, as_json=waiting.as_json, has_summary=waiting.has_summary)
+    writing = NodeWriting(
+        waiting.node.client,
+        as_json=waiting.as_json,
+        has_summary=waiting.has_summary,
+        noted=(text for job in with_parts for text in job.notes),
+    )
     for job in reversed(with_parts):  # each is put before the earlier ones
         parts, source = _parts_and_source(waiting, job)
         writing.add(parts, [source])

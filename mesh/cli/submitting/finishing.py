@@ -167,6 +167,7 @@ def awaited_job(job: SubmittedJob) -> Awaited:
         movies=job.movies,
         package=job.package,
         shown_pattern=planned.shown_pattern,
+        notes=[note.text for note in planned.notes],
     )
 
 

@@ -55,7 +55,8 @@ class AwaitedFilm:
 
     def __init__(self, client: Client, shots: Mapping[PlannedJob, ShotPlan], *, as_json: bool) -> None:
         self._client, self._as_json = client, as_json
-        self._writing = NodeWriting(client, as_json=as_json, has_summary=not as_json)
+        noted = (note.text for job in shots for note in job.notes)
+        self._writing = NodeWriting(client, as_json=as_json, has_summary=not as_json, noted=noted)
         self._plans: dict[PlannedJob, list[ShotPlan]] = {job: [] for job in shots}
         self._deferred: dict[str, PlannedJob] = {}
         self._problems: dict[str, NewProblems] = {}
