@@ -151,7 +151,8 @@ def _colors_of(segment: InputFrame) -> SegmentColors:
     except BadInput:
         return SegmentColors()
     try:
-        return decode_record(SegmentColors, path.read_bytes(), _MAX_COLORS_BYTES)
+        with path.open("rb") as file:  # another node has chosen its size
+            return decode_record(SegmentColors, file.read(_MAX_COLORS_BYTES + 1), _MAX_COLORS_BYTES)
     except BadMessage as error:
         raise SegmentsMismatch(reason="the description of their colours is damaged") from error
     finally:
