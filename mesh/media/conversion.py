@@ -17,7 +17,7 @@ from mesh.media import color_spaces, icc, ocio
 from mesh.media.color_spaces import BT709, HDR, NAMED, SRGB, ColorSpace, Curve
 from mesh.media.description import SQUARE, Alpha, PictureDescription
 from mesh.media.errors import UnknownDisplay
-from mesh.media.light import VIDEO_GAMMA, from_light, holding_space, to_light, to_xyz, tone_mapped
+from mesh.media.light import VIDEO_GAMMA, from_light, holding_space, to_light, tone_mapped
 from mesh.media.output_spaces import OutputSpace
 from mesh.media.settings import ViewTransform
 from mesh.media.views import Floats, display_colors, srgb_encoded
@@ -92,13 +92,6 @@ class SourceImage:
             shown = displayed(color / np.where(alpha > 1e-6, alpha, 1) if self.is_premultiplied else color)
             shown = np.dstack([shown, alpha]) if keep_alpha else shown * alpha
         return (shown * 65535 + 0.5).astype(np.uint16)
-
-    def xyz(self) -> Floats:
-        """Return the light on a cinema's screen as CIE XYZ, over black. White has a Y of 1, and HDR is tone-mapped."""
-        space = OutputSpace.DISPLAY_P3 if self.own_space.is_hdr else self.own_space
-        shown = self.shown(keep_alpha=False, space=space)[..., :3]
-        values = np.divide(shown, np.iinfo(shown.dtype).max, dtype=np.float32)
-        return to_xyz(to_light(values, NAMED[space]))
 
     def _resolved(self, space: OutputSpace | None) -> OutputSpace | None:
         """Return None if the conversion is that of 0.5.0. That release refused HDR unless an override named it."""

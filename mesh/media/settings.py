@@ -161,7 +161,7 @@ def settings_for(
             )
         preset = _DEFAULT_PRESETS[extension]
         if preset == "review":
-            preset = default_preset(colorspace)
+            preset = _default_preset(colorspace)
     if preset not in _PRESETS:
         raise UnknownPreset(preset=preset, presets=", ".join(PRESETS))
     settings = _PRESETS[preset]
@@ -174,7 +174,7 @@ def settings_for(
     return replace(settings, container=container, audio=audio, colorspace=colorspace).at_rate(rate)
 
 
-def default_preset(colorspace: OutputSpace | None) -> str:
+def _default_preset(colorspace: OutputSpace | None) -> str:
     """Return the preset for MP4 and Matroska. It follows from the option alone, because the frames may not exist yet."""
     may_be_hdr = colorspace is not None and (colorspace.is_hdr or colorspace is OutputSpace.SOURCE)
     return "h265" if may_be_hdr else "review"

@@ -53,10 +53,8 @@ class FrameConverter:
             frame = self._by_ffmpeg(shown, pixels)
         else:
             frame = self._as_ycbcr(shown, pixels, tags)
-        frame.color_primaries, frame.color_trc = (
-            tags.primaries,
-            tags.transfer,
-        )  # ProRes takes its tags from the frame
+        # ProRes takes its tags from the frame.
+        frame.color_primaries, frame.color_trc = tags.primaries, tags.transfer
         return frame
 
     def _shown(self, image: SourceImage) -> NDArray[Any]:
@@ -77,9 +75,8 @@ class FrameConverter:
     def _by_ffmpeg(self, shown: NDArray[Any], pixels: str) -> av.VideoFrame:
         """Convert to RGB or to the narrow range of BT.709. Left to itself, FFmpeg would use the matrix of BT.601."""
         is_yuv = pixels.startswith("yuv")
-        if (
-            is_yuv and shown.itemsize == 2
-        ):  # FFmpeg takes 255 << 8 for white, and would exceed the narrow range
+        # FFmpeg takes 255 << 8 for white, and would exceed the narrow range.
+        if is_yuv and shown.itemsize == 2:
             excess = shown >> 8
             excess[..., 3:] = 0
             shown = shown - excess

@@ -28,9 +28,9 @@ COLOR_SYSTEMS: Mapping[OutputSpace, ColorSystem] = {
     OutputSpace.REC2020: ColorSystem(  # COLOR.5
         "BT.2020", labels.BT2020_TRANSFER, labels.BT2020_PRIMARIES, labels.BT2020_CODING_EQUATIONS
     ),
-    OutputSpace.PQ_P3: ColorSystem(
+    OutputSpace.PQ_P3: ColorSystem(  # COLOR.6
         "PQ in P3-D65", labels.PQ_TRANSFER, labels.P3_D65_PRIMARIES, b""
-    ),  # COLOR.6
+    ),
     OutputSpace.PQ: ColorSystem(  # COLOR.7
         "PQ in BT.2020", labels.PQ_TRANSFER, labels.BT2020_PRIMARIES, labels.BT2020_CODING_EQUATIONS
     ),

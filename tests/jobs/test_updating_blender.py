@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 import shutil
-from contextlib import nullcontext
+from contextlib import contextmanager, nullcontext
 from dataclasses import replace
 from pathlib import Path
 
@@ -15,15 +15,18 @@ from mesh.engines.blender import plan as plans
 from mesh.engines.blender.builds import BuildLocation
 from mesh.engines.contract import Build
 from mesh.errors import Mistakes
+from mesh.jobs.kinds.movie.planning import MoviePlan
 from mesh.jobs.kinds.package.checking import check_package
 from mesh.jobs.planning.caller import Caller
 from mesh.jobs.planning.movies import planned_source
 from mesh.jobs.planning.planner import Planner
 from mesh.jobs.planning.shot_requests import shot_request
+from mesh.jobs.planning.update_submitting import written_frames
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.json_specs import spec_from_json
 from mesh.jobs.spec.package_values import request_of
+from mesh.media.settings import ViewTransform
 from mesh.system.real_paths import real_path
 from tests.engines.test_blender import FACTS
 from tests.jobs.test_updating import update
@@ -59,6 +62,15 @@ def save_shot(**facts):
 
 def update_shot(**keys):
     return update(".", file="shot.blend", name="shot", format=[], **keys)
+
+
+@contextmanager
+def planning(**keys):
+    spec, mistakes = spec_from_json({"file": "shot.blend"} | keys), Mistakes()
+    with Planner(Caller(Paths.locate(), lambda _spec: nullcontext())) as planner:
+        jobs = planner.together(planner.plan(spec, mistakes), mistakes)
+        mistakes.tell()
+        yield jobs[0]
 
 
 def test_the_command_line_keeps_the_frames_of_the_panel():
@@ -99,16 +111,24 @@ def test_passes_that_are_no_longer_kept_are_named_and_hold_no_frame(image):
 
 def test_the_node_accepts_the_package_of_an_srgb_scene_that_keeps_its_colours():
     save_shot(size=[64, 64], file_size=[64, 64])
-    spec, mistakes = spec_from_json({"file": "shot.blend", "imf": "imf", "colorspace": "source"}), Mistakes()
-    with Planner(Caller(Paths.locate(), lambda _spec: nullcontext())) as planner:
-        (job,) = planner.together(planner.plan(spec, mistakes), mistakes)
-        mistakes.tell()
+    with planning(imf="imf", colorspace="source") as job:
         of_its_job = replace(planned_source(job, job.scene.prepared), knows_display=False)
     order = job.package.request
 
     checked = check_package(request_of("", order), None, planned=of_its_job, scene_view=order.scene_view)
 
     assert checked.plan.format.colorspace is None
+
+
+def test_a_movie_of_a_shots_exr_files_has_the_scenes_view():
+    save_shot(pictures=["*.exr"], size=[64, 64], file_size=[64, 64])
+    update_shot()
+
+    with planning(output="out", name="shot", movie="shot.mp4", update=True) as job:
+        source, wish = written_frames(job, job.movies[0])
+        view = MoviePlan.of(source, wish).options.view
+        assert view == planned_source(job, job.scene.prepared).view != ViewTransform()
+        assert tuple(file.tree_path for file in source.config_files) == view.files
 
 
 def test_an_update_of_the_frame_at_a_cut_keeps_the_frame_of_the_animation():

@@ -22,6 +22,7 @@ from mesh.media.sound.plans import SoundPlan
 from mesh.model import words
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.frames import frames_in_words
+from mesh.model.traits import without_passes
 from mesh.system.real_paths import real_path
 from mesh.system.staging import staging_folder
 
@@ -102,7 +103,7 @@ def _unread(source: FrameSource) -> str:
     """The nodes describe each frame of a job when it exists."""
     kind = source.picture.files[0].rpartition(".")[2].upper() if source.picture.files else ""
     origin = f"{kind} frames, each read as its tags say" if kind else "rendered light"
-    if len(files := source.picture.files) > 1:
+    if len(files := without_passes(source.picture.files)) > 1:
         origin += f", from {files[0]} alone"
     given = (f"{name} {value}" for name, value in asdict(source.overrides).items() if value)
     size = "{}x{}".format(*source.size)
