@@ -9,7 +9,7 @@ import numpy as np
 from numpy.typing import NDArray
 
 from mesh.media.bare_streams import decode_jpeg_2000
-from mesh.media.color_spaces import NAMED, XYZ_TO_BT709
+from mesh.media.color_spaces import NAMED, SRGB, XYZ_TO_BT709
 from mesh.media.conversion import SourceImage
 from mesh.media.errors import UnreadableFrame
 from mesh.media.light import from_light
@@ -71,7 +71,11 @@ def decode_frame(
         light = (values / (2**header.bits - 1)) ** standards.DCP_GAMMA / standards.DCP_WHITE
         own = read_comment(data)
         space = OutputSpace.REC709 if result in (None, OutputSpace.REC709) else cinema_gamut(frame)
-        shown, color = _from_xyz(light, space, own[0].gamma if own else SourceGamma.BT1886), NAMED[space]
+        # The DCP of another program gets the curve of this colour space, so that its light is kept.
+        usual = SourceGamma.SRGB if space is OutputSpace.DISPLAY_P3 else SourceGamma.BT1886
+        gamma = own[0].gamma if own else usual
+        is_srgb = (space, gamma) == (OutputSpace.REC709, SourceGamma.SRGB)
+        shown, color = _from_xyz(light, space, gamma), SRGB if is_srgb else NAMED[space]
     else:
         shown, color = _video_colors(values, header.bits, picture), picture_color(picture)
     return SourceImage(name, (shown * 65535 + 0.5).astype(np.uint16), ViewTransform(), color=color)

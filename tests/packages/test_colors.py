@@ -155,6 +155,17 @@ def test_a_dcp_gives_back_its_wide_source_unless_the_movie_is_bt709(space, tmp_p
     assert (clipped.own_space, medians(clipped.pixels)[0, 0, 1]) == ("rec709", 0)
 
 
+@pytest.mark.parametrize(("gamma", "is_ours", "light"), [("2.4", False, 0.15**2.4), ("srgb", True, 0.01961)])
+def test_an_hdr_movie_has_the_shadows_of_its_dcp(gamma, is_ours, light, tmp_path, monkeypatch):
+    packager, grey = small_dcp(gamma=gamma), image(np.full((SIZE[1], SIZE[0], 3), 0.15), "srgb")
+    packager.write(tmp_path, encoded(packager, grey), sounds=[hiss(0, 2000, 2)])
+    if not is_ours:
+        monkeypatch.setattr("mesh.packages.decoding.read_comment", lambda _frame: None)
+    decoded = decode_frame(first_frame(tmp_path), "1", OutputSpace.PQ, is_xyz=True, threads=1)
+    shown = decoded.shown(keep_alpha=False, space=OutputSpace.PQ)
+    assert np.median(shown) / 65535 == pytest.approx(pq(203 * light), abs=0.002)
+
+
 def relabel(folder, old, new):
     """Change the bytes of a track file's header, but not its description in the playlist."""
     track = only(folder, "j2c")
