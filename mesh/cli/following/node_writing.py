@@ -49,7 +49,7 @@ class NodeWriting:
         """`accepts_old` means that the user has named a source that was already outdated or resubmitted. If the command
         `has_summary`, that explains failures and unfinished jobs, and the progress is brief. `noted` are the notes that
         it has printed while planning. A package repeats those about its sound as warnings."""
-        self._noted = tuple(f": {text}" for text in noted)
+        self._noted = tuple(noted)
         self._brief = BriefProgress() if has_summary else None
         self._warnings: set[str] = set()
         self._client, self._as_json, self._accepts_old = client, as_json, accepts_old
@@ -73,6 +73,8 @@ class NodeWriting:
         """`more` gets the farm's jobs in each round. It may add jobs, and returns whether others are still to come."""
         try:
             mesh = self._client.status()
+            own_name = next((node.name for node in mesh.nodes if node.is_me), "")
+            self._warnings.update(f"{own_name}: {text}" for text in self._noted)
             while True:
                 self._known = {job.job: job for job in mesh.jobs}
                 has_more = more(self._known)
@@ -165,7 +167,7 @@ class NodeWriting:
 
     def _report_warnings(self, job: JobStatus) -> None:
         for warning in scene_warnings(job):
-            if warning not in self._warnings and not warning.endswith(self._noted):
+            if warning not in self._warnings:
                 self._warnings.add(warning)
                 click.echo(harmless(f"Warning from {warning}"), err=True)
 
