@@ -1,7 +1,6 @@
 # SPDX-License-Identifier: GPL-3.0-or-later
 """Draws problems with the buttons of their fixes, and sends the request of a button."""
 
-import re
 from collections.abc import Collection, Sequence
 from typing import Any
 
@@ -19,7 +18,6 @@ _OUTLOOKS = {
     "needs-person": ("ERROR", "This needs you."),
     "never": ("CANCEL", "This can never pass by itself."),
 }
-_STARTS_WITH_FILE = re.compile(r"\S+[./\\]\w")
 _ORDER_NOT_TAKEN = ("refused", "too-old", "impossible")
 _WITHDRAWN = "The farm no longer offers this. Check the panel again"
 
@@ -39,9 +37,7 @@ def draw(context: Any, layout: Any, problem: Json, name: str = "", drawn: Collec
     """`name` is the subject's, if the panel does not show it already. `drawn` has the paths of the buttons that it has."""
     icon, outlook = ("INFO", "") if problem["is_routine"] else _OUTLOOKS[problem["outlook"]]
     sentence = without_backticks(problem["sentence"])
-    if not _STARTS_WITH_FILE.match(sentence):
-        sentence = sentence[:1].upper() + sentence[1:]
-    explanation = f"{sentence.removesuffix('.')}. {outlook}".strip()
+    explanation = f"{sentence[:1].upper()}{sentence[1:].removesuffix('.')}. {outlook}".strip()
     title = f"{problem['short']} ({name})" if name not in problem["short"] else problem["short"]
     buttons = [fix for fix in problem["fixes"] if fix["request"]]
     others = [fix for fix in problem["fixes"] if not fix["request"]]

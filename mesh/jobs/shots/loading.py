@@ -24,7 +24,6 @@ from mesh.model.status import JobStatus
 from mesh.model.traits import PASSES_ENDING, ending_of
 
 _USUAL_ENDING = re.compile(r"(_[^./]*)?\.[^./]+")
-"""What follows the stem in `JobStatus.destination`."""
 _RENDERS = (Kind.RENDER, Kind.STILL)
 _PARTS = (Kind.MOVIE, Kind.PACKAGE)
 

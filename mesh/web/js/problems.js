@@ -23,12 +23,12 @@ const ORDER = Object.keys(OUTLOOKS);
 export const isTrouble = (problem) => !problem.is_routine;
 
 /**
- * Capitalises a text, unless it starts with the name of a machine or a file.
+ * Capitalises a text, unless it starts with the name of a machine.
  * @param {string} text
  */
 export function asSentence(text) {
   const isName = farm.nodes.some(({ name }) => text.startsWith(name) && /^[ ,:]/.test(text.slice(name.length)));
-  return isName || /^\S+[./\\]\w/.test(text) ? text : capitalised(text);
+  return isName ? text : capitalised(text);
 }
 
 /** Returns the problems of `GET /v1/problems` that are not routine, in the same order. */

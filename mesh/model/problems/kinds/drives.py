@@ -66,7 +66,7 @@ def folder_restarting(folder: ProblemSubject) -> Words:
 @kind("watched-file-inaccessible", Outlook.NEEDS_PERSON)
 def file_inaccessible(folder: ProblemSubject, *, name: str, reason: str) -> Words:
     """The node cannot read a job file or a subfolder of a watched folder, or cannot write the status beside a job file."""
-    sentence = f"{name} in this watched folder cannot be read, or nothing can be written beside it: {reason}"
+    sentence = f"the node cannot read {name} in this watched folder, or cannot write beside it: {reason}"
     fix = advice(
         "Let the node's user read it and write to its folder, and check that the disk has space. Watching resumes by itself"
     )
