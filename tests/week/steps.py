@@ -334,6 +334,7 @@ def _copy_in(studio: Studio, request: Request, version: int) -> None:
 def replace_held_frames(studio: Studio, job: Job) -> None:
     """Run the command that the job's status offers. It must not release the files of frames that are still to come."""
     output, held = job.output, studio.model.held(job)
+    studio.farm.pass_night()  # a frame that was rendered again joins the hold at the delivery's next attempt
     reason = studio.client(output.machine).job(studio.ids[job]).status.delivery_waiting
     (command,) = re.findall(r"`mesh ([^`]* --overwrite)`", reason)
     routes.agree(True, routes.refusal_of(studio.start(output.machine, *shlex.split(command))))

@@ -144,6 +144,15 @@ WEEKS = {
         submit_comp(job=0, waits_for_files=True)
         resume(job=0)
         submit(frames=(1,), existing="overwrite", edited=True, paused=True)""",
+    "redirected_job_is_cancelled_after_its_number_was_reused": """
+        submit(paused=True)
+        deliver(job=0, folder="final")
+        submit(edited=True, existing="overwrite")
+        cancel(job=0)""",
+    "held_frame_is_rendered_again": """
+        restore_data_folder(newer=(1, 2, 3))
+        rerender(job=0)
+        replace_held_frames(job=0)""",
     "trial_frame": "try_one_frame()",
     "request_for_the_folder_that_a_job_has_left": """
         submit(frames=(1,))

@@ -103,15 +103,14 @@ def _what_is_lacking(history: ShotHistory) -> str:
 
 
 def _listed_versions(history: ShotHistory) -> list[Version]:
-    """The planner cannot find a version that was deleted before it wrote a file, so the next one gets its number and its place."""
-    last = {version.number: version for version in history.versions}
+    """The planner cannot find a version that was deleted or redirected before it wrote a file, so the next one gets its
+    number and its place."""
+    standing = {history.version_of(take.id) for take in history.standing}
+    numbered = {version.number: version for version in sorted(history.versions, key=standing.__contains__)}
     return [
         version
         for version in history.versions
-        if version.number is None
-        or last[version.number] is version
-        or version.held
-        or any(take.status for take in version.takes)
+        if version.number is None or version in standing or numbered[version.number] is version
     ]
 
 
