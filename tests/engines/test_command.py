@@ -147,6 +147,32 @@ def test_an_image_that_was_cut_off_fails_the_frame(tmp_path: Path, files: dict[s
         rendered(tmp_path, writing(".png", files), "")
 
 
+@pytest.mark.parametrize("file", ["frame.png", "frame.exr.png", "frame.0007.png"])
+def test_a_frame_with_another_extension_names_the_setting_and_no_path(tmp_path: Path, file: str) -> None:
+    files = {file: b"own", "frame.log": b"", "notes.txt": b""}
+    with pytest.raises(FailedHere, match=r"wrote no \.exr file, only a \.png file") as failure:
+        rendered(tmp_path, writing(".exr", files), "")
+    assert '`output = ".png"` under [engines.command.scribble]' in str(failure.value)
+    assert str(tmp_path) not in str(failure.value)
+    assert rendered(tmp_path, writing(".png", files), "")["*.png"] == "own"
+
+
+@pytest.mark.parametrize("files", [["frame.log"], ["logo.png"], ["frame.0007"], ["frame.png", "frame.tif"]])
+def test_no_extension_is_proposed_without_a_clear_candidate(tmp_path: Path, files: list[str]) -> None:
+    with pytest.raises(NothingWritten):
+        rendered(tmp_path, writing(".exr", dict.fromkeys(files, b"own")), "")
+
+
+def test_a_line_that_fails_the_frame_names_fails_on(tmp_path: Path) -> None:
+    table = {"run": [sys.executable, "-S", "-c", "print('BROKEN link.')"], "output": ".txt"}
+    with pytest.raises(FailedHere) as failure:
+        rendered(tmp_path, {"scribble": {**table, "fails_on": "BROKEN"}}, "")
+    assert str(failure.value).endswith(
+        "reported an error: BROKEN link. That line matches `fails_on`. If it is harmless, change that setting "
+        "under [engines.command.scribble] in that node's mesh.toml, and restart that node."
+    )
+
+
 def test_files_that_would_get_the_same_name_all_arrive(tmp_path: Path) -> None:
     node = writing(".txt", {"frame.txt": b"", "depth.txt": b"near", "frame.depth.txt": b"far"})
     assert rendered(tmp_path, node, "") == {"*.txt": "", "*.depth.txt": "far", "*.2.depth.txt": "near"}
@@ -228,8 +254,24 @@ def test_what_a_command_cannot_be_told_is_said_at_submit(
 def test_a_node_goes_by_its_own_template_whatever_a_job_says(tmp_path: Path, node: dict[str, Any]) -> None:
     plan = planned(tmp_path, node, "this")
     for arguments in (("word=; rm -rf /",), ("run=sh",), ("output=/etc/passwd",)):
-        with pytest.raises(MeshError, match="The template scribble cannot be run:"):
+        with pytest.raises(MeshError, match="does not accept the job's arguments"):
             opened(tmp_path, node, replace(plan, options=Options("scribble", arguments)))
+
+
+def test_a_template_that_refuses_what_the_submitter_s_accepted_is_to_be_corrected(tmp_path: Path) -> None:
+    def offering(*choices: str) -> dict[str, Any]:
+        table = {"run": [sys.executable, "{quality}"], "output": ".txt"}
+        return {"scribble": {**table, "arguments": {"quality": {"choices": list(choices)}}}}
+
+    plan = planned(tmp_path, offering("draft", "final"), "", "quality=final")
+    assert not plan.problems
+    with pytest.raises(FailedHere) as failure:
+        opened(tmp_path, offering("draft"), plan)
+    assert str(failure.value) == (
+        "The template scribble on that machine does not accept the job's arguments, although the submitter's did: "
+        "quality=final is not valid; expected one of draft. "
+        "Correct [engines.command.scribble] in that node's mesh.toml, and restart that node."
+    )
 
 
 def test_a_job_goes_to_nodes_that_have_its_command() -> None:

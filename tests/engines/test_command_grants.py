@@ -171,7 +171,7 @@ def test_a_refusal_is_recognised_in_the_output(line: str, setting: str) -> None:
 
 def test_a_complaint_about_a_licence_does_not_blame_the_sandbox() -> None:
     lines, refused = (
-        ["ERROR: could not check out a licence: all 5 seats are in use"],
+        ["ERROR: could not check out a licence"],
         ["/etc/ssl/openssl.cnf"],
     )
 

@@ -114,3 +114,17 @@ def test_a_missing_library_is_to_be_installed_and_is_no_reason_to_leave_the_sand
     )
     assert message.index("install it") < message.index("`read`") < message.index("restart")
     assert "sandbox" not in message
+
+
+@pytest.mark.parametrize(
+    "lines",
+    [
+        ["licence error: all licences are in use"],
+        ["License checkout failed", "Licensed number of users already reached", "Exiting"],
+    ],
+)
+def test_a_server_without_free_seats_was_reached_and_needs_no_port(lines):
+    message = explain_failure(
+        "own", "It failed.", ExitCause.ERROR, lines, [], is_sandboxed=True, has_lost_files=False
+    )
+    assert message == "It failed."

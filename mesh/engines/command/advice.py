@@ -51,6 +51,12 @@ _NO_SERVER = re.compile(
     re.IGNORECASE,
 )
 """This is no evidence of a refusal: the server may be off, or have no free seats."""
+_NO_SEATS = re.compile(
+    r"\ball\b.{0,30}\b(licen[cs]es|seats)\b.{0,20}\b(in use|taken)|\bno free (licen[cs]e|seat)"
+    r"|number of users already reached",
+    re.IGNORECASE,
+)
+"""Only a server that was reached can report this."""
 _NO_MEMORY = re.compile(
     r"""(?i: out.of.memory | cannot\ allocate\ memory | not\ enough\ memory | \boom.kill ) | bad_alloc | MemoryError
     | ^Killed(:\ 9)?\s*$ | :\ +\d+\ Killed\b   # what shells print about their child""",
@@ -73,7 +79,8 @@ def remedy_for(line: str) -> str | None:
 
 def may_lack_port(line: str, *, has_ports: bool) -> bool:
     """Return whether a line is about a server, while the template allows no connection at all."""
-    return not has_ports and bool(_NO_SERVER.search(line[:_MAX_LINE]))
+    line = line[:_MAX_LINE]
+    return not has_ports and bool(_NO_SERVER.search(line)) and not _NO_SEATS.search(line)
 
 
 def explain_failure(
@@ -140,6 +147,8 @@ def advice(
         if remedy_for(line) == _INSTALL:
             return f'A library or a module was not found ("{quoted}"): {_INSTALL} under {table}. {reason}'.rstrip()
         cause = f'The sandbox probably refused something ("{quoted}"): {remedy_for(line)}'
+    elif any(_NO_SEATS.search(line[:_MAX_LINE]) for line in lines):
+        return reason
     elif any(may_lack_port(line, has_ports=has_ports) for line in lines):
         return f"{reason} If it needs a server, add the server's TCP port to `ports` under {table}.".lstrip()
     elif not is_suspect or any(_NO_SERVER.search(line[:_MAX_LINE]) for line in lines[-1:]):
@@ -153,6 +162,10 @@ def advice(
 
 def harmless_line_advice(template: str) -> str:
     return f"That line matches `fails_on`. If it is harmless, change that setting under {_table(template)}"
+
+
+def differing_template_advice(template: str) -> str:
+    return f"Correct {_table(template)}"
 
 
 def refusal_warning(template: str, refused: Sequence[str]) -> str:

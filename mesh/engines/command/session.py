@@ -8,8 +8,13 @@ from collections.abc import Sequence
 from contextlib import suppress
 from pathlib import Path
 
-from mesh.engines.command.advice import explain_failure, refusal_warning, relative_warning
-from mesh.engines.command.options import BadArguments, Options, animation_of, chosen, is_shipped
+from mesh.engines.command.advice import (
+    differing_template_advice,
+    explain_failure,
+    refusal_warning,
+    relative_warning,
+)
+from mesh.engines.command.options import Options, animation_of, chosen, is_shipped
 from mesh.engines.command.process import ProgramRun, frame_number
 from mesh.engines.command.scene_files import STEM, JobPlaces
 from mesh.engines.command.templates import BadArgument, Template, Value, program_name, template_of
@@ -28,6 +33,14 @@ class NothingWritten(FailedHere):
     """{program} exited without an error but wrote no {ending} file. Its command must write to {{output}}."""
 
 
+class OtherExtension(FailedHere):
+    """{program} exited without an error but wrote no {ending} file, only a {written} file. If that is the frame, set `output = "{written}"` under [engines.command.{name}] in mesh.toml on every machine, restart their nodes, and submit the job again. Otherwise, make the program write {ending} to {{output}}."""
+
+
+class ArgumentsRefused(FailedHere):
+    """The template {name} on that machine does not accept the job's arguments, although the submitter's did: {reason}. {advice}."""
+
+
 class ImageCutOff(FailedHere):
     """{program} exited without an error, but its {file} is empty or cut off. Check the free space on that machine."""
 
@@ -42,7 +55,7 @@ class NotOwnTemplate(FailedHere):
 
 class CommandSession(Session):
     def __init__(self, scene: Scene[Options]) -> None:
-        """Raises BadArguments if this machine's template does not suit the job, and the errors of `JobPlaces`."""
+        """Raises ArgumentsRefused if this machine's template does not suit the job, and the errors of `JobPlaces`."""
         self._scene = scene
         self._name = scene.build.name.partition(" ")[0]
         self._template: Template = template_of(scene.build.place)
@@ -169,13 +182,21 @@ class CommandSession(Session):
         try:
             return self._template.fill_in(given, chosen(scene.options))
         except BadArgument as error:
-            raise BadArguments(name=scene.options.template, reason=error) from None
+            # The submitter's template has accepted them, so another machine may be able to render the job.
+            advice = differing_template_advice(self._name)
+            raise ArgumentsRefused(name=self._name, reason=error, advice=advice) from None
 
     def _named(self, files: Sequence[Path], run: ProgramRun, number: int) -> list[File]:
-        """Name a frame's files. If the program has numbered its output, that is the frame. Raises NothingWritten, ImageCutOff."""
+        """Name a frame's files. If the program has numbered its output, that is the frame.
+
+        Raises NothingWritten, OtherExtension, ImageCutOff.
+        """
         ending = self._template.output
         alike = [file for file in files if file.suffix == ending]
         frame = run.folder / f"{STEM}{ending}"
+        if not alike and (written := _only_extension(files)):
+            program = program_name(self._template)
+            raise OtherExtension(program=program, ending=ending, written=written, name=self._name)
         if frame not in alike:
             numbered = [file for file in alike if file.stem.removeprefix(STEM).lstrip("._-").isdecimal()]
             if len(alike) != 1 and len(numbered) != 1:
@@ -194,6 +215,14 @@ class CommandSession(Session):
                 name = f"*.2{name[1:]}"
             names[name] = file
         return [File(*one) for one in sorted(names.items(), key=lambda one: one[1])]
+
+
+def _only_extension(files: Sequence[Path]) -> str:
+    """The extension of the files that are named like the frame, if they have only one. Viewers of the web page read the
+    error, so it names no file."""
+    found = {file.suffix for file in files if file.name.startswith(STEM)} - {".log", ".tmp", ".part"}
+    extension = found.pop() if len(found) == 1 else ""
+    return extension if re.fullmatch(r"\.[A-Za-z][A-Za-z0-9]{0,7}", extension) else ""
 
 
 def _beside(file: Path, folder: Path) -> str:
