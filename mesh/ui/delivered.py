@@ -19,6 +19,8 @@ def delivered_cell(job: JobStatus) -> str:
     if is_partly_delivered(job):
         mark = ""
     if any(problem.kind == files_missing.name for problem in job.problems):
+        if job.movie:
+            return "file missing"
         mark = " missing"
     if (
         job.movie

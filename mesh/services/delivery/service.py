@@ -481,6 +481,7 @@ class Deliveries:
         deliverer = self._deliverers.setdefault(new.record.job, new)
         if deliverer is not new:
             deliverer.change(new.record)
+            self._missing.forget(new.record.job)
             await deliverer.leave_old_place()
         every = deliverer.rivals(self._deliverers.values())
         rivals = [one for one in every if one.due or self._has_just_ceded(one, new.record.job)]

@@ -27,10 +27,15 @@ class VanishedFiles:
     ) -> None:
         self._deliverers, self._drives, self._on_change = deliverers, drives, on_change
         self._found: dict[JobId, tuple[DeliveryRecord, str]] = {}
-        """The frames in words. A finding ends when its delivery has a new record, for example to restore them."""
+        """The frames in words. A finding ends when its delivery has another record, or is requested again."""
 
     def __contains__(self, job: JobId) -> bool:
         return job in self._found
+
+    def forget(self, job: JobId) -> None:
+        """Comparing records is not enough: once the files are restored, the record equals the one that was checked."""
+        if self._found.pop(job, None):
+            self._on_change(job)
 
     async def check(self, job: JobId) -> None:
         if (deliverer := self._deliverers.get(job)) is None:
@@ -39,7 +44,7 @@ class VanishedFiles:
         frames = await in_own_thread(lambda: self._absent_frames(record))
         before = self._found.pop(job, None)
         self._found = {other: found for other, found in self._found.items() if other in self._deliverers}
-        if frames:
+        if frames and deliverer.record == record:  # a restore may have begun during the check
             self._found[job] = record, frames_in_words(frames)
         if self._found.get(job) != before:
             self._on_change(job)
