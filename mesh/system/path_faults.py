@@ -8,9 +8,13 @@ from __future__ import annotations
 import errno
 import os
 import stat
+import sys
 from collections.abc import Callable
 from contextlib import suppress
 from pathlib import Path
+
+_FEW_INODES = 16
+"""A write that has failed frees those of its temporary files."""
 
 
 def broken_part(folder: Path, name: Callable[[Path], str] = str) -> str:
@@ -38,6 +42,18 @@ def why_unwritable(folder: Path, reason: str | None) -> str:
         with suppress(OSError):
             return f"{reason}, because {part} has the permissions {stat.filemode(part.stat().st_mode)}{_owner(part)}"
     return reason or "the drive has refused it"
+
+
+def is_out_of_inodes(folder: Path) -> bool:
+    """Whether the disk has free space, but can hold no more files. The system reports that as a lack of space."""
+    if sys.platform == "win32":
+        return False
+    try:
+        disk = os.statvfs(_nearest_entry(folder))
+    except OSError:
+        return False
+    # Btrfs reports no inodes at all, and XFS has none left whenever it has no space.
+    return disk.f_files > 0 and disk.f_favail < _FEW_INODES and disk.f_bavail > disk.f_blocks // 100
 
 
 def _nearest_entry(path: Path) -> Path:

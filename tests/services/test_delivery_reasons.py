@@ -3,13 +3,14 @@
 import errno
 import os
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
 from mesh.engines.output import writer, writer_images
 from mesh.engines.output.writer_client import WriterDied, WriterRefused
 from mesh.engines.protocol import MakePreview
-from mesh.jobs.results.outputs import NoRoomForFrame, UnwritableFolder
+from mesh.jobs.results.outputs import NoRoomForFrame, OutputDiskFull, UnwritableFolder
 from mesh.render.output import FrameNotWritten
 from mesh.services.delivery.problems import why_not_written
 
@@ -75,3 +76,21 @@ def test_an_error_is_explained_by_what_the_path_shows(tmp_path, monkeypatch):
         (tmp_path / "new", errno.EACCES, f"{tmp_path} has the permissions drwx------ and belongs to"),
     ):
         assert expected in why_not_written(os_error(number), folder)
+
+
+@pytest.mark.skipif(os.name != "posix", reason="Windows has no limit on inodes")
+@pytest.mark.parametrize(
+    ("inodes", "free_inodes", "free_blocks", "is_named"),
+    [(100, 0, 900, True), (100, 2, 900, True), (100, 50, 900, False), (100, 0, 0, False), (0, 0, 900, False)],
+)
+def test_a_disk_with_space_but_no_inodes_is_not_called_full(
+    inodes, free_inodes, free_blocks, is_named, monkeypatch
+):
+    disk = Mock(f_files=inodes, f_favail=free_inodes, f_blocks=1000, f_bavail=free_blocks)
+    monkeypatch.setattr(os, "statvfs", lambda _: disk)
+    refusal = WriterRefused(reason="", code=1, answer=Mock(is_disk_full=True))
+    for error in (os_error(errno.ENOSPC), OutputDiskFull(folder=FOLDER), refusal):
+        reason = why_not_written(error, FOLDER)
+        assert reason.startswith("The disk of out ")
+        assert reason.endswith("number of files (inodes)" if is_named else "is full")
+    assert "inodes" not in why_not_written(os_error(errno.EIO), FOLDER)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Collection, Sequence
 from dataclasses import replace
 from pathlib import Path
@@ -18,7 +19,7 @@ from mesh.model.problems.kinds import deliveries as kinds
 from mesh.model.problems.local_actions import FileChoice
 from mesh.model.problems.problem import Problem
 from mesh.services.delivery.record import DeliveryRecord, frames_in
-from mesh.system.path_faults import broken_part, why_unwritable
+from mesh.system.path_faults import broken_part, is_out_of_inodes, why_unwritable
 
 
 @dataclass(frozen=True, slots=True)
@@ -91,6 +92,10 @@ def why_not_written(cause: Exception, folder: Path) -> str:
     """An error may name a temporary file, or advise the user of `mesh collect`. A problem names `folder`, and has its own fixes."""
     if broken := broken_part(folder):
         return _clause(FolderLost(folder=folder, reason=broken))
+    if _is_disk_full(cause) and is_out_of_inodes(folder):
+        return (
+            f"The disk of {folder} has free space, but has reached its limit on the number of files (inodes)"
+        )
     if isinstance(cause, OSError):
         return _clause(disk_error(cause, folder))
     if not isinstance(cause, MeshError):
@@ -102,6 +107,14 @@ def why_not_written(cause: Exception, folder: Path) -> str:
     if isinstance(cause, UnwritableFolder):
         return _clause(FolderLost(folder=folder, reason=cause.details["reason"]))
     return _clause(cause)
+
+
+def _is_disk_full(cause: Exception) -> bool:
+    if isinstance(cause, WriterRefused):
+        return bool(cause.answer and cause.answer.is_disk_full)
+    if isinstance(cause, OSError):
+        return cause.errno in (errno.ENOSPC, errno.EDQUOT)
+    return isinstance(cause, OutputDiskFull)
 
 
 def _clause(message: Exception | str) -> str:
