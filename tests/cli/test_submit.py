@@ -153,7 +153,7 @@ def test_a_job_is_edited_while_it_runs(mesh: Mesh, node: FakeService) -> None:
     mesh("submit", "triangle.gltf", "--detach")
     outcome = mesh("edit", "triangle", "--priority", "4", "--on", "any", "--tags", "")
     assert outcome.out.endswith(
-        "): it now needs no tags and is not restricted to named nodes. Policy: priority 4.\n"
+        "): it now needs no tags and has no restriction to named nodes. Policy: priority 4.\n"
     )
     outcome = mesh("exclude", "triangle", "render2")
     assert outcome.out.endswith("): not on render2.\n")
@@ -202,3 +202,11 @@ def test_a_command_without_enough_memory_says_so_and_what_to_do(
     outcome = mesh("submit", "triangle.gltf")
     assert outcome.code == ExitCode.REFUSED
     assert "does not have enough memory for this command" in one_sentence(outcome)
+
+
+def test_include_names_a_node_that_was_specified_by_its_id(mesh: Mesh, node: FakeService) -> None:
+    mesh("submit", "triangle.gltf", "--detach")
+    known = node.status().nodes[0]
+    outcome = mesh("include", "triangle", known.short, "render9")
+    assert f"it now may use {known.name} and render9." in outcome.out
+    assert node.changes[-1][1] == JobChange(include=(known.short, "render9"))

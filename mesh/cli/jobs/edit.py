@@ -13,6 +13,8 @@ from mesh.cli.options.spec import name_list, spec_options, type_of, typed_values
 from mesh.cli.shared.common import connect, json_option, print_json
 from mesh.cli.shared.completers import complete_jobs, complete_nodes, complete_tags, list_of
 from mesh.cli.shared.misuse import MeshCommand, slips
+from mesh.control.client import Client
+from mesh.errors import MeshError
 from mesh.jobs.spec.options import FIELDS
 from mesh.model.controls import CONTROL_OPTIONS
 from mesh.model.status import JobStatus
@@ -161,11 +163,20 @@ def _change(text: str, change: JobChange, as_json: bool) -> list[JobStatus]:
         client.check(CheckRequest(terms=named))
     mistakes.tell()
     with connect() as client:
+        shown = replace(change, include=tuple(_name_of(client, node) for node in change.include))
         for job in jobs:
             with mistakes:
-                _report(client.change(job.job, change), change, as_json)
+                _report(client.change(job.job, change), shown, as_json)
     mistakes.tell()
     return jobs
+
+
+def _name_of(client: Client, node: str) -> str:
+    """The fixes of a problem name nodes by ID. A member that has been off for long is not listed, and keeps its ID."""
+    try:
+        return client.node(node).name
+    except MeshError:
+        return node
 
 
 def _report(status: JobStatus, change: JobChange, as_json: bool) -> None:
@@ -195,7 +206,7 @@ def _removed(change: JobChange) -> list[str]:
     """Describe the restrictions that the change removes, because `treatment` lists only those that remain."""
     removals = (
         (change.tags == (), "needs no tags"),
-        (change.on == (), "is not restricted to named nodes"),
+        (change.on == (), "has no restriction to named nodes"),
         (bool(change.include), f"may use {listed(change.include)}" if change.include else ""),
         (change.after == (), "waits for no other job"),
         (change.frames == "", "renders all frames"),
