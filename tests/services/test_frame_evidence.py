@@ -1,4 +1,4 @@
-"""A fix for flagged frames replaces no other frame, and says how many it covers."""
+"""A fix for flagged frames replaces no other frame, and says how many it covers. A machine is named only with evidence."""
 
 import random
 from unittest.mock import Mock
@@ -34,3 +34,39 @@ def test_of_many_scattered_frames_the_first_are_offered(flagged):
 def test_frames_that_fit_are_all_offered():
     fix = fix_for([3, 4, 9])
     assert (fix.text, fix.request.body["frames"]) == ("Render them without ada", "3-4,9")
+
+
+def evidence(attempts=()):
+    node = Mock(**{"directory.node_name": {BAD: "ada", GOOD: "bob"}.get})
+    node.jobs.attempts.return_value = attempts
+    node.jobs.job.return_value = Mock(shares=[])
+    return FrameEvidence(node, Mock())
+
+
+@pytest.mark.parametrize(
+    ("flags", "is_blamed"),
+    [
+        ({3: FrameFlag.OUTLIER}, False),
+        ({3: FrameFlag.OUTLIER, 7: FrameFlag.OUTLIER}, True),
+        ({3: FrameFlag.BLACK}, True),
+    ],
+)
+def test_one_odd_frame_blames_no_machine(flags, is_blamed):
+    sheet = Mock(flags=flags, **{"plain_frames.return_value": [0]})
+    sheet.ledger.finished = lambda frame: Mock(nodes=[BAD if frame else GOOD])
+    problem = evidence()._flagged(JobRef(bytes(32), "hall"), sheet)
+    assert (problem.kind != "job-frames-flagged") == is_blamed
+    assert ("ada" in problem.message) == is_blamed
+
+
+@pytest.mark.parametrize(
+    ("nodes", "machine", "place"), [((BAD, BAD), "ada", " on ada"), ((BAD, GOOD), "", "")]
+)
+def test_failed_frames_name_their_only_machine(nodes, machine, place):
+    attempts = [
+        Mock(unit=Mock(frame=frame), node=node, forgiven=False, timeout=0, failure="No shader.")
+        for frame, node in enumerate(nodes)
+    ]
+    problem = evidence(attempts)._failed(JobRef(bytes(32), "hall"), Mock(frames_failed=2), Mock())
+    assert (problem.kind, problem.facts["machine"]) == ("job-frames-failed", machine)
+    assert problem.sentence == f'2 frames failed{place}; the error is "No shader"'
