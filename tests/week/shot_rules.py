@@ -171,7 +171,9 @@ def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Se
         frame for job in (alike if studio.model.shots[1:] else jobs) for frame in job.request.frames
     }:
         yield f"{row['name']} has the frames {row['frames']}, which were not all requested"
-    is_replaced = last.failed and not studio.model.owned(last, last.frames)
+    # Another machine may have taken the names before this one has learned that they were written.
+    owners = {studio.model.owner(last.output.path(frame)) for frame in last.frames}
+    is_replaced = last not in owners and (last.failed or all(job and job.machine != DESK for job in owners))
     if last.deleted or last.cancelled or is_replaced or any(job.successor for job in jobs):
         return
     asked = set(last.request.frames)
