@@ -46,14 +46,12 @@ def why_unwritable(folder: Path, reason: str | None) -> str:
 
 def is_out_of_inodes(folder: Path) -> bool:
     """Whether the disk has free space, but can hold no more files. The system reports that as a lack of space."""
-    if sys.platform == "win32":
-        return False
-    try:
-        disk = os.statvfs(_nearest_entry(folder))
-    except OSError:
-        return False
-    # Btrfs reports no inodes at all, and XFS has none left whenever it has no space.
-    return disk.f_files > 0 and disk.f_favail < _FEW_INODES and disk.f_bavail > disk.f_blocks // 100
+    if sys.platform != "win32":
+        with suppress(OSError):
+            disk = os.statvfs(_nearest_entry(folder))
+            # Btrfs reports no inodes at all, and XFS has none left whenever it has no space.
+            return disk.f_files > 0 and disk.f_favail < _FEW_INODES and disk.f_bavail > disk.f_blocks // 100
+    return False
 
 
 def _nearest_entry(path: Path) -> Path:
@@ -61,9 +59,9 @@ def _nearest_entry(path: Path) -> Path:
 
 
 def _owner(path: Path) -> str:
-    try:
-        return f" and belongs to {path.owner()}"
-    except KeyError:  # the owner is a user of the file server only
-        return f" and belongs to user {path.stat().st_uid}"
-    except NotImplementedError:  # Windows
-        return ""
+    if sys.platform != "win32":
+        try:
+            return f" and belongs to {path.owner()}"
+        except KeyError:  # the owner is a user of the file server only
+            return f" and belongs to user {path.stat().st_uid}"
+    return ""

@@ -196,7 +196,7 @@ class SimulatedFarm:
             problems = list(site_problems(members))
             for member in members:
                 diagnosis = diagnose(core.addresses.book.candidates(member.node), self._simulation.now)
-                if problem := offline_problem(member, diagnosis, may_manage=True):
+                if problem := offline_problem(member, diagnosis, admins=""):
                     problems.append(problem)
             known = frozenset(member.name for member in members if member.is_expected)
             online = frozenset(member.name for member in members if member.is_online)
