@@ -4,11 +4,8 @@ from __future__ import annotations
 
 from dataclasses import replace
 
-from mesh.model.delivery import DeliveryState
 from mesh.model.ids import JobId
-from mesh.model.kinds import Kind
 from mesh.model.problems.actions import JobRef
-from mesh.model.problems.kinds.job_controls import paused
 from mesh.model.problems.kinds.job_dependencies import input_failed, replaced_input_failed
 from mesh.model.problems.problem import Problem, Topic, message_of, worst_first
 from mesh.model.status import JobStatus
@@ -49,23 +46,8 @@ def without_obsolete_problems(job: JobStatus) -> JobStatus:
         return job
     if job.verdict is Verdict.REPLACED and any(problem.kind == input_failed.name for problem in job.problems):
         job = _waiting_for(job, replaced_input_failed(ref_of(job)))
-    if _is_paused_and_replaced(job):
-        ref = ref_of(job)
-        take_back = ref.for_anyone().command("collect", "--deliver", "--overwrite")
-        problem = paused(ref, take_back if job.destination else None, is_replaced=True)
-        job = with_problem(job, Topic.WAITING, problem)
     kept = (problem for problem in job.problems if problem.topic not in (Topic.FRAMES, Topic.OUTDATED))
     return replace(job, problems=tuple(kept))
-
-
-def _is_paused_and_replaced(job: JobStatus) -> bool:
-    """Resuming such a job would write nothing. A movie, a package or a resubmitted job has other ways to get its files."""
-    return (
-        job.verdict is Verdict.REPLACED
-        and job.delivery is DeliveryState.REPLACED
-        and not (job.successor or job.movie or job.kind is Kind.PACKAGE)
-        and any(problem.kind == paused.name for problem in job.problems)
-    )
 
 
 def _waiting_for(job: JobStatus, problem: Problem) -> JobStatus:

@@ -13,19 +13,9 @@ from mesh.model.problems.problem import Outlook, Topic
 
 
 @kind("job-paused", Outlook.NEEDS_PERSON, Topic.WAITING, is_routine=True)
-def paused(job: JobRef, take_back: Action | None = None, *, is_replaced: bool = False) -> Words:
-    """Somebody has paused the job. If it `is_replaced`, another job has taken over the files of its remaining frames."""
-    if not is_replaced:
-        return Words("Paused", "it is paused", (job.resume().offer("Resume it"),))
-    fixes = [job.cancel().offer("If you no longer need it, cancel it")]
-    if take_back:
-        fixes += [take_back.offer("To replace that job's files, take them back")]
-        fixes += [job.resume().offer("Then resume it")]
-    else:
-        fixes += [job.resume().offer("To render frames that you collect later, resume it")]
-    return Words(
-        "Paused, and replaced", "it is paused, and another job has taken over its files", tuple(fixes)
-    )
+def paused(job: JobRef) -> Words:
+    """Somebody has paused the job."""
+    return Words("Paused", "it is paused", (job.resume().offer("Resume it"),))
 
 
 @kind("job-awaits-review", Outlook.NEEDS_PERSON, Topic.WAITING)
