@@ -289,21 +289,22 @@ def _versions(
         )
         for group in _grouped(takes)
     ]
-    versions = list(_without_repeated_numbers(versions))
+    versions = list(_without_repeated_numbers(versions, set(standing)))
     # A cancelled job of an old version must not make that version the last.
     places = {take.id: (take in standing, at) for at, take in enumerate(takes)}
     return tuple(sorted(versions, key=lambda version: max(places[take.id] for take in version.takes)[1]))
 
 
-def _without_repeated_numbers(versions: Sequence[Version]) -> Iterator[Version]:
+def _without_repeated_numbers(versions: Sequence[Version], standing: set[Take]) -> Iterator[Version]:
     """A number stays with the version that was planned for this shot, or else with the first that has brought it."""
     brought = {version for version in versions if any(take.is_redirected for take in version.takes)}
     used = {version.number for version in versions if version not in brought}
     for version in versions:
-        yield (
-            replace(version, is_numbered=False) if version in brought and version.number in used else version
-        )
-        used.add(version.number)
+        if version in brought and not standing.isdisjoint(version.takes):
+            yield replace(version, is_numbered=version.number not in used)
+            used.add(version.number)
+        else:  # if it no longer counts, a row leaves it out in favour of the other
+            yield version
 
 
 def _grouped(takes: Sequence[Take]) -> Iterable[list[Take]]:
