@@ -125,6 +125,8 @@ class Job:
     """Whether it was made from other frames than its source has now."""
     was_changed: bool = False
     """Whether anything has happened to its frames or files that can outdate other jobs."""
+    shows_replaced_job: bool = False
+    """For a movie, whether another job had taken over its shot's files for good when the user asked for it."""
     has_lost_plate: bool = False
     """Whether any job has replaced the plate that it has read."""
 
@@ -395,6 +397,8 @@ class Model:
         """A separate command makes a movie. Of the operations on its shot, only a rerender reaches it."""
         movie = self._add(shot.request, (1,), shot.machine, shot=shot, version=shot.version)
         movie.output = Output(file, shot.machine, existing, True, {1})
+        owners = {self.owner(shot.output.path(frame)) for frame in shot.frames} if shot.output else set()
+        movie.shows_replaced_job = any(owner.rendered for owner in owners - {shot, None})
         self._claim(movie, file, (1,))
         return movie
 
@@ -600,7 +604,7 @@ class Model:
                 output.replaced.discard(frame)
             elif frame in output.written and output.machine in informed:
                 if old.done and not output.replaced and not old.successor:
-                    for movie in self.live:
+                    for movie in (job for job in self.live if not job.shows_replaced_job):
                         movie.is_stale |= movie.shot is old and output.machine in (
                             old.machine,
                             movie.machine,
