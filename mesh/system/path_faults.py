@@ -59,9 +59,10 @@ def _nearest_entry(path: Path) -> Path:
 
 
 def _owner(path: Path) -> str:
+    owner = ""
     if sys.platform != "win32":
         try:
-            return f" and belongs to {path.owner()}"
+            owner = path.owner()
         except KeyError:  # the owner is a user of the file server only
-            return f" and belongs to user {path.stat().st_uid}"
-    return ""
+            owner = f"user {path.stat().st_uid}"
+    return f" and belongs to {owner}" if owner else ""

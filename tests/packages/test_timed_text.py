@@ -12,6 +12,7 @@ from imschrm import doc_sequence, hrm
 from ttconv.filters.doc.imsc11text import IMSC11TextFilter
 from ttconv.imsc import reader
 
+from mesh.media.hdr_metadata import LightLevels
 from mesh.media.subtitles.fonts import MAX_EMBEDDED_BYTES
 from mesh.media.subtitles.reading import read_tracks
 from mesh.media.subtitles.request import SubtitleRequest, SubtitleUse
@@ -37,7 +38,9 @@ def write(folder, packager, subtitles, captions=(), reels=REELS, **more):
     tracks = read_tracks(SubtitleRequest(files[0], captions=files[1]), use)
     frame = codestream(packager).replace(
         b"\xff\x55",
-        b"\xff\x64\x00\xa4\x00\x01" + frame_comment(packager.format, bytes(16)).ljust(160) + b"\xff\x55",
+        b"\xff\x64\x00\xa4\x00\x01"
+        + frame_comment(packager.format, bytes(16), LightLevels()).ljust(160)
+        + b"\xff\x55",
     )
     packager.write(folder, [frame] * 216, reels=reels, sounds=[hiss(0, 432_000, 2)], texts=tracks, **more)
     return folder
