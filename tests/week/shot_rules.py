@@ -173,7 +173,8 @@ def _frames_were_asked_for(studio: Studio, row: dict, address: Address, jobs: Se
         yield f"{row['name']} has the frames {row['frames']}, which were not all requested"
     # Another machine may have taken the names before this one has learned that they were written.
     owners = {studio.model.owner(last.output.path(frame)) for frame in last.frames}
-    is_replaced = last not in owners and (last.failed or all(job and job.machine != DESK for job in owners))
+    has_no_receipts = not last.has_written or all(job and job.machine != DESK for job in owners)
+    is_replaced = last not in owners and (last.failed or has_no_receipts)
     if last.deleted or last.cancelled or is_replaced or any(job.successor for job in jobs):
         return
     asked = set(last.request.frames)

@@ -149,6 +149,11 @@ WEEKS = {
         deliver(job=0, folder="final")
         submit(edited=True, existing="overwrite")
         cancel(job=0)""",
+    "redirected_job_is_deleted_and_its_files_stay": """
+        submit()
+        deliver(job=0, folder="final")
+        submit(edited=True, existing="overwrite", paused=True)
+        delete(job=0)""",
     "held_frame_is_rendered_again": """
         restore_data_folder(newer=(1, 2, 3))
         rerender(job=0)

@@ -79,7 +79,7 @@ def _copy_of_job(records: Records, job: str, recipe: JobRecipe, folder: str) -> 
         recipe = _with_copied_frames(recipe, folder) if recipe.shot else recipe
         # Its request names the original's files. The update records its own.
         recipe = replace(recipe, folder=folder, scan={}, copied_from=origin, request=None)
-        if recipe.version and recipe.version.number in _numbers_in(records, folder, recipe.name):
+        if recipe.version and recipe.version.number in version_numbers_in(records, folder, recipe.name):
             recipe = replace(recipe, version=None)
         records.save(copy, recipe)
         if stored := records.summaries.stored_scene(job):
@@ -116,8 +116,8 @@ def _with_copied_frames(movie: JobRecipe, folder: str) -> JobRecipe:
     return replace(movie, inputs=tuple(map(copied, movie.inputs)))
 
 
-def _numbers_in(records: Records, folder: str, shot: str) -> set[int]:
-    """The numbers that the shot's versions were given in this folder before its copied files were recognised."""
+def version_numbers_in(records: Records, folder: str, shot: str) -> set[int]:
+    """The numbers that the shot's versions have in this folder, according to the claims."""
     with suppress(OSError):
         claims = ClaimRecord(local_record(records.paths.owners, folder)).newest_first(strict=False)
         recipes = filter(None, (records.recipe(claim.job) for _, claim in claims))

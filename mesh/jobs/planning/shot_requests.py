@@ -12,6 +12,7 @@ from pathlib import Path
 from mesh.api.convert import Json, to_json
 from mesh.engines.options import DependsOnFrames
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, ShotUpdate
+from mesh.jobs.planning.recognising import version_numbers_in
 from mesh.jobs.results.freshness import why_other_version
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
@@ -187,7 +188,9 @@ def version_tag(
             if version.tag and not reasons[version]:
                 return version.tag
     reason = update.reason if update and update.is_stale else next(iter(reasons.values()), "")
-    return VersionTag(secrets.token_hex(8), history.next_number, reason)
+    # A job that was given another destination has left the history, but returns with its files if it is deleted.
+    used = version_numbers_in(records, real_path(job.pattern.folder), job.name)
+    return VersionTag(secrets.token_hex(8), max(history.next_number, max(used, default=0) + 1), reason)
 
 
 def _is_earlier_entry(take: Take, film: FilmPlace | None) -> bool:
