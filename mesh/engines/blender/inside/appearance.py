@@ -50,8 +50,7 @@ def _passes_of(renderer: str) -> tuple[str, ...]:
 def set_colors(scene: Any, view: str, look: str, exposure: float | None) -> None:
     """Set the view transform, look and exposure. Raises RuntimeError for a name that the OpenColorIO
     configuration lacks."""
-    output = scene.render.image_settings
-    settings = (output if getattr(output, "color_management", "") == "OVERRIDE" else scene).view_settings
+    settings = color_owner(scene).view_settings
     if view:  # set it first, because each view has its own looks
         override(settings, "view_transform", _meant(view, enum_values(settings, "view_transform"), "view"))
     if look:
@@ -66,9 +65,13 @@ def set_colors(scene: Any, view: str, look: str, exposure: float | None) -> None
 
 def set_display(scene: Any, display: str) -> None:
     """Encode the frames for another display that has the same view."""
+    override(color_owner(scene).display_settings, "display_device", display)
+
+
+def color_owner(scene: Any) -> Any:
+    """Return the scene, or its output if that overrides the colour management."""
     output = scene.render.image_settings
-    owner = output if getattr(output, "color_management", "") == "OVERRIDE" else scene
-    override(owner.display_settings, "display_device", display)
+    return output if getattr(output, "color_management", "") == "OVERRIDE" else scene
 
 
 def enum_values(settings: Any, field: str) -> list[str]:

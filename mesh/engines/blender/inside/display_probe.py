@@ -11,10 +11,10 @@ from typing import Any
 
 import bpy
 
-from .appearance import enum_values
+from .appearance import color_owner, enum_values
+from .handlers import without_handlers
 from .outputs import file_outputs
 from .settle import render_scene, scene_called
-from .view_table import color_owner
 
 _SIDE = 16
 
@@ -68,7 +68,7 @@ def _render_grey(probe: Any, path: str, movie: tuple[str, str] | None) -> None:
     render.filepath, render.use_file_extension, render.dither_intensity = path, False, 0
     probe.frame_start, probe.frame_end = 1, 1
     probe.sequence_editor_create().strips.new_effect("grey", "COLOR", 1, 1, length=1).color = (0.5, 0.5, 0.5)
-    with _without_handlers():
+    with without_handlers():  # scripts and add-ons must not take this for the user's render
         render_scene(probe, animation=bool(movie), write_still=not movie)
 
 
@@ -83,24 +83,11 @@ def _save_image(scene: Any, path: str) -> None:
 @contextmanager
 def _scene_like(scene: Any, display: str = "") -> Iterator[Any]:
     """Return an empty scene with the same display and view."""
-    owner, probe = color_owner(scene), bpy.data.scenes.new("Display probe")
+    owner = color_owner(scene)
+    probe = bpy.data.scenes.new("Display probe")
     try:
         probe.display_settings.display_device = display or owner.display_settings.display_device
         probe.view_settings.view_transform = owner.view_settings.view_transform
         yield probe
     finally:
         bpy.data.scenes.remove(probe)
-
-
-@contextmanager
-def _without_handlers() -> Iterator[None]:
-    """Scripts and add-ons must not take this for the user's render."""
-    lists = [getattr(bpy.app.handlers, name) for name in dir(bpy.app.handlers)]
-    saved = [(handlers, list(handlers)) for handlers in lists if isinstance(handlers, list)]
-    for handlers, _ in saved:
-        handlers.clear()
-    try:
-        yield
-    finally:
-        for handlers, functions in saved:
-            handlers[:] = functions

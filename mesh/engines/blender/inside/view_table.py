@@ -7,6 +7,7 @@ from typing import Any
 
 import bpy
 
+from .appearance import color_owner
 from .identity import scene_name
 from .settle import scene_called
 
@@ -81,9 +82,3 @@ def _file_space(scene: Any) -> str:
         return ""
     space = output.linear_colorspace_settings
     return "" if space.is_data else str(space.name)
-
-
-def color_owner(scene: Any) -> Any:
-    """Return the scene, or its output if that overrides the colour management."""
-    output = scene.render.image_settings
-    return output if getattr(output, "color_management", "") == "OVERRIDE" else scene
