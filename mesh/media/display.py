@@ -67,10 +67,8 @@ def show_file(
         size, colors = image.size, image.colors
     elif layer in layers:
         channels, values = read_layer(path, layer)
-        picture, light = (
-            describe_image(path),
-            partial(show_light, _brighter(view, exposure), read_view_table(view, folder)),
-        )
+        picture = describe_image(path)
+        light = partial(show_light, _brighter(view, exposure), read_view_table(view, folder))
         size, step = square_size(picture.size, picture.aspect), sampling_step(picture.size, side)
         shown = show_pass(
             layer, channels, upright(values, picture.orientation)[::step, ::step], exposure, light

@@ -52,7 +52,8 @@ def encode_segment(
     images = iter(images)
     first = next(images)
     check_size(settings, *size)
-    pixels, converter = pixel_format(settings), FrameConverter(settings, first)
+    pixels = pixel_format(settings)
+    converter = FrameConverter(settings, first)
     tags = converter.colors.tags
     if settings.codec is VideoCodec.MPEG4:
         threads = 1  # its parameter sets depend on the number of threads

@@ -96,10 +96,8 @@ class FrameConverter:
     def _as_ycbcr(self, shown: NDArray[Any], pixels: str, tags: VideoTags) -> av.VideoFrame:
         """FFmpeg only subsamples the chroma. Its own conversion is off by 0.4%, which in PQ is up to 4% of the light."""
         height, width, channels = shown.shape
-        bits, has_alpha = (
-            av.VideoFormat(pixels).components[0].bits,
-            pixels.startswith("yuva") and channels == 4,
-        )
+        bits = av.VideoFormat(pixels).components[0].bits
+        has_alpha = pixels.startswith("yuva") and channels == 4
         whole = av.VideoFrame(width, height, f"yuv{'a' * has_alpha}444p{f'{bits}le' * (bits > 8)}")
         for plane, codes in zip(whole.planes, _ycbcr(shown, bits, tags), strict=False):
             rows = np.frombuffer(memoryview(plane), "<u2" if bits > 8 else "u1").reshape(height, -1)

@@ -79,10 +79,8 @@ def scene_movie(
         )
         if facts is None:
             return None
-        settings, prefix = (
-            _for_display(movie_settings(facts), display, facts["bits"]),
-            wish.options.file_output_folder,
-        )
+        settings = _for_display(movie_settings(facts), display, facts["bits"])
+        prefix = wish.options.file_output_folder
         output, *others = (
             path.with_name(f"{prefix}-{path.name}") if prefix else path for path in map(Path, facts["paths"])
         )

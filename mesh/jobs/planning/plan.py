@@ -107,9 +107,8 @@ class InspectedScene:
     def can_wait(self) -> bool:
         """Whether the scene can be read again later. That of an upload, an archive or a checkout is gone by then, and so is
         a snapshot, unless the node keeps it."""
-        if (
-            self.recorded_look is not None
-        ):  # only a check plans a scene from its records, and that submits nothing
+        # Only a check plans a scene from its records, and that submits nothing.
+        if self.recorded_look is not None:
             return True
         loses_snapshot = self.spec.snapshot and not Path(self.spec.snapshot).is_relative_to(
             Paths.locate().inbox

@@ -69,12 +69,10 @@ def written_keys(renderer: Engine[Any]) -> dict[str, Key]:
 
 def of_other_engines(flag: str) -> str:
     """Return advice for an option that the scene's engine lacks. It is empty unless another engine has that option."""
-    owners = [one for one in engines() if any(key.flag == flag for key in engine_keys(one))]
-    if not owners or any(runs_template(one.name) or not one.scenes for one in owners):
+    owners = [owner for owner in engines() if any(key.flag == flag for key in engine_keys(owner))]
+    if not owners or any(runs_template(owner.name) or not owner.scenes for owner in owners):
         return ""  # a template can render any kind of file
-    return (
-        f"It applies only to {' and '.join(one.scenes for one in owners)} files, so remove it for this scene."
-    )
+    return f"It applies only to {' and '.join(owner.scenes for owner in owners)} files, so remove it for this scene."
 
 
 def read_value(key: Key, value: object, place: Callable[[str], str] = str) -> Any:

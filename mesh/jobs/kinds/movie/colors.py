@@ -55,7 +55,10 @@ def for_nodes(source: FrameSource, settings: MovieSettings) -> MovieSettings:
 
 def has_hdr_tags(source: FrameSource) -> bool:
     """Whether the files themselves state PQ or HLG. Nodes up to 0.5.0 refuse those, with any view."""
-    return any(one.color in color_spaces.HDR and not one.is_color_overridden for one in source.descriptions)
+    return any(
+        picture.color in color_spaces.HDR and not picture.is_color_overridden
+        for picture in source.descriptions
+    )
 
 
 def names_hdr(overrides: SourceOverrides) -> bool:

@@ -37,7 +37,8 @@ class MoviePlan:
         """Raises the errors of `checked_movie`."""
         wish = checked_movie(source, wish)
         source = wish.as_read(source)
-        settings, count = for_nodes(source, wish.settings_of(source)), len(source.frames)
+        settings = for_nodes(source, wish.settings_of(source))
+        count = len(source.frames)
         options = MovieOptions(
             settings,
             source.frames[0],

@@ -69,7 +69,7 @@ def find_sequences(paths: Iterable[Path]) -> list[ImageSequence]:
             files.setdefault(key, []).append((int(parts[at]), path))
     found = [ImageSequence(*key, tuple(sorted(numbered))) for key, numbered in files.items()]
     # Passes can follow any suffix, such as that of a view. They are the picture only if nothing else is.
-    found = [one for one in found if not str(one).lower().endswith(PASSES_ENDING)] or found
+    found = [sequence for sequence in found if not str(sequence).lower().endswith(PASSES_ENDING)] or found
     plain = {one.prefix for one in found if not one.suffix}
     # shot.0001.depth.exr is a pass of shot.0001.png.
     found = [one for one in found if not (one.suffix.startswith(".") and one.prefix in plain)]
