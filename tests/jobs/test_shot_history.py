@@ -58,6 +58,11 @@ class Shot:
             self.takes[job] = replace(take, status=replace(take.status, delivery=DeliveryState.PENDING))
         return self
 
+    def with_status(self, job, **changes):
+        take = self.takes[job]
+        self.takes[job] = replace(take, status=replace(take.status, **changes))
+        return self
+
     def request(self, job, frames, state=JobState.WAITING, **changes):
         self.now_ms += 1000
         status = self._status(job, frames, state, request_state=RequestState.BLOCKED, **changes)
@@ -255,6 +260,21 @@ STATES = {
         ShotState.STALE,
     ),
     "running, and changed since": (first(state=RUNNING), found(UpdateAction.SUBMIT), ShotState.STALE),
+    "begun, and its machine is drained": (
+        first(state=RUNNING).with_status("a", waiting="desk is drained"),
+        found(UpdateAction.CONTINUE, jobs=("a",)),
+        ShotState.WAITING,
+    ),
+    "begun, and another user has a turn": (
+        first(state=RUNNING).with_status("a", waiting="it waits for its turn", awaits_turn=True),
+        None,
+        ShotState.RENDERING,
+    ),
+    "one job is held up, and another renders": (
+        first(state=RUNNING).with_status("a", waiting="desk is drained").submit("b", 1, "5", RUNNING),
+        None,
+        ShotState.RENDERING,
+    ),
     "paused": (first(state=PAUSED), None, ShotState.PAUSED),
     "failed": (first(state=FAILED, writes="1"), found(UpdateAction.CONTINUE, jobs=("a",)), ShotState.FAILED),
     "failed, with a pending delivery": (first(state=FAILED).still_delivering(), None, ShotState.FAILED),

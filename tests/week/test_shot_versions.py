@@ -207,6 +207,19 @@ def test_a_current_shot_with_a_waiting_request_is_waiting_and_an_update_says_tha
     assert hall(film)["state"] == "up-to-date"
 
 
+def test_a_shot_that_has_begun_is_waiting_while_its_machines_are_drained(film):
+    film.set_length("hall", 6)
+    edit(film, "hall")
+    send(film, "command", "hall", update=True, deliver=True, scout="1")
+    until(film, lambda: any(job.scouting and job.scouting.finished for job in rows(film, "hall")))
+    film.farm.set_rendering(False)
+    succeed(film, "resume", "hall")
+
+    until(film, lambda: any(job.state is JobState.RUNNING and job.waiting for job in rows(film, "hall")))
+
+    assert (hall(film)["state"], "drained" in hall(film)["reason"]) == ("waiting", True)
+
+
 def test_a_dry_run_names_the_job_of_cut_frames_that_it_would_cancel(film):
     film.set_length("hall", 3)
     submit(film, ["hall"], "--update", "--deliver", "--paused")

@@ -49,8 +49,19 @@ def seconds_left(jobs: Sequence[JobStatus]) -> float | None:
 
 def activity_of(history: ShotHistory) -> Activity | None:
     active = (job for job in _relevant(history) if job.verdict in _STATES and not job.successor)
-    jobs = tuple(sorted(active, key=lambda job: list(_STATES).index(job.verdict)))
-    return Activity(_STATES[jobs[0].verdict], jobs[0], jobs) if jobs else None
+    jobs = tuple(sorted(active, key=_urgency))
+    return Activity(_STATES[stage_of(jobs[0])], jobs[0], jobs) if jobs else None
+
+
+def stage_of(job: JobStatus) -> Verdict:
+    """Its verdict, except that a job that has begun is waiting again while more than its turn holds it up."""
+    is_held_up = job.verdict is Verdict.RUNNING and (job.movie or job).waiting and not job.awaits_turn
+    return Verdict.WAITING if is_held_up else job.verdict
+
+
+def _urgency(job: JobStatus) -> tuple[int, bool]:
+    """The reason of a job that is held up says more than that of one that waits for it."""
+    return list(_STATES).index(stage_of(job)), job.verdict is not Verdict.RUNNING
 
 
 def current_parts(history: ShotHistory) -> list[JobStatus]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from mesh.api.bodies.shots import ShotComparison
+from mesh.jobs.shots.activity import stage_of
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.ids import JobId
 from mesh.model.kinds import Kind
@@ -46,7 +47,7 @@ def job_stages(compared: ComparisonReport, jobs: Sequence[JobStatus]) -> tuple[s
     parts = {part for shot in compared.answer.shots for part in shot.parts}
     lacks_movie = any(shot.lacks_movie for shot in compared.answer.shots)
     stages = (
-        f"{job.job} {job.verdict} {job.delivery}"
+        f"{job.job} {stage_of(job)} {job.delivery}"
         for job in jobs
         if (not job.unlisted and (job.name in names or job.job in parts or job.destination in files))
         or (lacks_movie and job.kind is Kind.MOVIE)  # the answer does not know its movie's name

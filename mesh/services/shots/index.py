@@ -14,6 +14,7 @@ import trio
 
 from mesh.config.paths import Paths
 from mesh.jobs.results.recipes import JobRecipe, Records
+from mesh.jobs.shots.activity import stage_of
 from mesh.jobs.shots.facts import ShotAddress
 from mesh.jobs.shots.films import FilmAddress, film_address, film_of
 from mesh.jobs.shots.history import ShotHistory
@@ -109,7 +110,7 @@ class ShotIndex:
         for name in {*recorded, *jobs_by_name}:
             recipes, jobs = recorded.get(name, ()), jobs_by_name.get(name, ())
             saves = frozenset((job, self._recipes.changed_ns(job)) for job in recipes)
-            stamp = saves, frozenset((job.job, job.verdict, job.delivery) for job in jobs)
+            stamp = saves, frozenset((job.job, stage_of(job), job.delivery) for job in jobs)
             mark, known = (stamp, frozenset(map(_progress, jobs))), self._named.get(name)
             if known is None or known.mark != mark:
                 entries = [_entry(shot, stamp) for shot in loader.with_recipes(name, recipes)]

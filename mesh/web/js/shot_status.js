@@ -83,7 +83,8 @@ export function drawShotProgress(status) {
   // The last version may be a request, which is going to replace the frames of the current one.
   const awaited = [status.lacking, current?.coming, status.versions.at(-1)?.coming];
   const left = Math.max(...awaited.map((frames) => new FrameSet(frames ?? "").length));
-  const isUnderWay = status.state === "rendering" || (status.state === "paused" && left < total);
+  const hasStopped = ["paused", "waiting"].includes(status.state) && left < total;
+  const isUnderWay = status.state === "rendering" || hasStopped;
   if (!isUnderWay || total === 0) return null;
   const done = Math.max(0, total - left);
   const time = status.seconds_left ? `, ${duration(Math.ceil(status.seconds_left))} left` : "";
