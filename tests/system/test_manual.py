@@ -111,7 +111,7 @@ def machines(installed: Machines) -> Iterator[Machines]:
 
 
 def save_shot(blender: Path, folder: Path, frames: int) -> None:
-    folder.mkdir(exist_ok=True)
+    folder.mkdir(parents=True, exist_ok=True)
     script = Path(__file__).with_name("blender_manual.py")
     subprocess.run([blender, script, str(frames)], cwd=folder, check=True, capture_output=True)
 
@@ -166,6 +166,30 @@ def test_the_readme_leads_from_installing_to_frames_from_two_machines(
     assert view.ended().code == 0
     second.does(f"mesh collect {job['short']}")
     assert second.files("renders") == first.files("frames")
+
+
+def test_the_film_on_the_first_screen_of_the_readme_renders_only_what_has_changed(
+    machines: Machines, blender: Path
+) -> None:
+    first, intro = machines[0], README.section("Render mesh")
+    (job_file,), (update, shots, *_) = intro.blocks("toml"), intro.commands()
+    project = first.folder / "project"
+    save_shot(blender, project / "shots", 2)
+    for name in ("sh010", "sh020"):
+        shutil.copy(project / "shots/shot.blend", project / f"shots/{name}.blend")
+    (project / "film.toml").write_text(job_file)
+
+    first.does(f"cd project && {update}")
+
+    frames = [f"{name}.{frame:04d}.png" for name in ("sh010", "sh020") for frame in (1, 2)]
+    assert green_frames(project / "renders") == frames
+    assert first.does(f"cd project && {shots}").count("up to date") >= 2
+
+    (project / "renders" / frames[-1]).unlink()
+    rows = json.loads(first.does(f"cd project && {shots} --json"))
+    assert [(row["name"], row["state"]) for row in rows] == [("sh010", "up-to-date"), ("sh020", "stale")]
+    first.does(f"cd project && {update}")
+    assert green_frames(project / "renders") == frames
 
 
 def test_both_installations_write_the_addon(machines: Machines) -> None:
