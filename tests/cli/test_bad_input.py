@@ -84,6 +84,12 @@ def nothing() -> None:
         (nothing, ["triangle.gltf", "-o", "triangle.bin/x"], ExitCode.REFUSED, "cannot be written to"),
         (
             nothing,
+            ["triangle.gltf", "--movie", "triangle.bin/x.mp4"],
+            ExitCode.REFUSED,
+            "Choose another place for the movie x.mp4",
+        ),
+        (
+            nothing,
             ["triangle.gltf", "--frames", "1-2", "-o", "x.png"],
             ExitCode.USAGE,
             "2 frames need frame padding",

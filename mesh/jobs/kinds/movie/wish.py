@@ -13,7 +13,7 @@ from mesh.errors import ExitCode, MeshError, Mistakes, marked
 from mesh.jobs.kinds.movie.colors import check_colors, color_notes
 from mesh.jobs.kinds.movie.sources import FrameSource
 from mesh.jobs.kinds.movie.subtitles import SubtitlePlan, place_tracks
-from mesh.jobs.results.outputs import OutputPattern, work_folder
+from mesh.jobs.results.outputs import OutputPattern, UnwritableFolder, work_folder
 from mesh.lazy.dataclasses import dataclass
 from mesh.media.codecs import HOW_TO_INSTALL, Container, codec_version
 from mesh.media.description import NO_OVERRIDES, SourceOverrides
@@ -24,6 +24,12 @@ from mesh.media.subtitles.errors import BadSubtitles
 from mesh.media.subtitles.reading import read_tracks
 from mesh.media.subtitles.request import NO_SUBTITLES, SubtitleReader, SubtitleRequest, SubtitleUse
 from mesh.model.look import Look
+
+
+class UnwritableMovieFolder(UnwritableFolder):
+    """The folder {folder} cannot be written to: {reason}. Choose another place for the movie {name}."""
+
+    kind = "UnwritableFolder"
 
 
 class BadMovie(MeshError):
@@ -193,5 +199,8 @@ def _check_output(wish: MovieWish, *, probes_folder: bool) -> None:
     if file.exists() and not (wish.overwrite or wish.update):
         raise MovieExists(file)
     if probes_folder:
-        with work_folder(OutputPattern(file.parent, file.stem, (file.suffix,))):
-            pass
+        try:
+            with work_folder(OutputPattern(file.parent, file.stem, (file.suffix,))):
+                pass
+        except UnwritableFolder as error:
+            raise UnwritableMovieFolder(name=file.name, **error.details) from error
