@@ -35,6 +35,7 @@ from tools.sim.farm_users import (
     loading_share,
     longest_pause,
     machine_time,
+    share_beside_short_jobs,
     short_job_seconds,
     slow_loading_farm,
     submit_as,
@@ -98,6 +99,16 @@ def test_a_user_who_had_no_work_for_a_night_does_not_take_the_next_day():
         balance.charge(ann, 600)
     balance.charge(ben, 1200)
     assert balance.order(600)[0] == ann
+
+
+def test_a_debt_outlives_its_account_and_is_written_off_in_time():
+    balance, ann, ben = Balance(), ("ann",), ("ben",)
+    balance.set_weights({ann: (1, 0), ben: (1, 0)})
+    balance.charge(ben, 100)
+    balance.set_weights({ann: (1, 0)})
+    assert balance.owed((), apart_from=()) == 50
+    balance.charge(ann, 600)
+    assert balance.owed((), apart_from=()) == 0
 
 
 def shot(user, name, frames=400):
@@ -213,6 +224,22 @@ def test_a_stream_of_newcomers_does_not_starve_a_long_job():
         submit_as(made, f"student{number}", "test", 10)
         made.simulation.run(made.simulation.now + 28.0)
     assert made.world.spent[film] - before > 100.0
+
+
+@pytest.mark.parametrize("users", [3, 6])
+def test_a_long_job_gets_its_share_beside_a_stream_of_short_jobs(users):
+    made = slow_loading_farm(1, 1, [1])
+    made.simulation.run(200.0)
+    got, due = share_beside_short_jobs(made, users, pause=60.0, seconds=2000.0)
+    assert got / due > 1 - TOLERANCE
+
+
+def test_an_early_first_turn_does_not_cost_its_user_a_round():
+    made = slow_loading_farm(1, 1, [1, 1, 1])
+    made.simulation.run(300.0)
+    bens = submit_as(made, "ben", "film", 4000)
+    made.simulation.run(1200.0)
+    assert longest_pause(made, bens) < 3.5 * 160  # Three other users have turns of 160 s.
 
 
 # --- queues ---------------------------------------------------------------------------------------------

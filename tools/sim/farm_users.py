@@ -11,6 +11,7 @@ from itertools import pairwise
 from mesh.model.ids import JobId
 from mesh.model.policy import JobPolicy
 from mesh.sched.config import SchedConfig
+from mesh.sched.fairness.turns import LOAD_SHARE
 from mesh.sched.notifications import UnitStarted
 from tools.sim.farm import Farm, begin, farm, job_id, manifest
 from tools.sim.log import Log
@@ -191,9 +192,46 @@ def newcomers(seed: int, nodes: int, log: Log | None, check_every: int) -> Figur
     return {"loading": loading, "seconds": max(waits)}
 
 
+def share_beside_short_jobs(sim_farm: Farm, users: int, pause: float, seconds: float) -> tuple[float, float]:
+    """Return the seconds that the only job of a farm of one node gets, and those that it is due, while each of
+    `users` submits ten frames `pause` seconds after the last ones were done. Its own loads count as its time."""
+    simulation, jobs = sim_farm.simulation, sim_farm.scheduler(0)._core.jobs
+    ((film, rendered),) = sim_farm.world.spent.items()
+    loads, end, due = jobs[film].work.loads, simulation.now + seconds, 0.0
+    submits_at = {f"student{number}": simulation.now + 7.0 * number for number in range(users)}
+    waiting: dict[str, JobId] = {}
+    while simulation.now < end:
+        for user in [user for user, at in submits_at.items() if at <= simulation.now]:
+            waiting[user] = submit_as(sim_farm, user, f"test {submits_at.pop(user)}", 10)
+        simulation.run(simulation.now + SHORT_FRAME_SECONDS)
+        due += SHORT_FRAME_SECONDS / (1 + len(waiting))
+        for user in [user for user, job in waiting.items() if sim_farm.is_done_anywhere(job)]:
+            del waiting[user]
+            submits_at[user] = simulation.now + pause
+    loading = (jobs[film].work.loads - loads) * LOAD_SECONDS
+    return sim_farm.world.spent[film] - rendered + loading, due
+
+
+def short_jobs(seed: int, nodes: int, log: Log | None, check_every: int) -> Figures:
+    """Several users keep submitting short jobs to one node. A long job gets its share, apart from a turn that
+    it may still be owed."""
+    assert nodes == 1, "the reference is the share of one node"
+    rng = random.Random(f"{seed}/short jobs")
+    users, pause = rng.randint(3, 6), rng.choice((0.0, 30.0, 60.0))
+    sim_farm = slow_loading_farm(seed, 1, [1], log, check_every)
+    sim_farm.simulation.run(200.0)
+    got, due = share_beside_short_jobs(sim_farm, users, pause, HOUR / 2)
+    limit = (1 - TOLERANCE) * due - LOAD_SECONDS / LOAD_SHARE
+    assert got >= limit, (
+        f"the long job got {got:.0f} s of {due:.0f} s beside {users} users who pause {pause} s"
+    )
+    return {"share": got / due}
+
+
 STORIES: dict[str, tuple[int, Callable[[int, int, Log | None, int], Figures]]] = {
     "farm-school-day": (4, school_day),
     "farm-users": (3, drawn_users),
     "farm-newcomers": (1, newcomers),
+    "farm-short-jobs": (1, short_jobs),
 }
 """By name: the default number of nodes, and the scenario."""

@@ -6,7 +6,7 @@ It counts only this node's own time, so it needs no messages and is never out of
 
 from __future__ import annotations
 
-from collections.abc import Hashable, Mapping, Sequence
+from collections.abc import Collection, Hashable, Mapping, Sequence
 from dataclasses import field
 
 from mesh.lazy.dataclasses import dataclass
@@ -14,13 +14,20 @@ from mesh.lazy.dataclasses import dataclass
 Path = tuple[Hashable, ...]
 """The names of an account and of those that contain it, outermost first."""
 
+_WRITE_OFF_RATE = 0.25
+"""The debts of closed accounts shrink by this much for each second of work. At a higher rate, the gaps between
+short jobs would cancel most of what those jobs owe."""
+
 
 @dataclass(slots=True)
 class _Account:
     part: float = 0.0
     """The fraction of its parent's time that it is due."""
     credit: float = 0.0
-    """The seconds that it was due and did not get. The credits of a parent's accounts add up to 0."""
+    """The seconds that it was due and did not get. The credits of a parent's accounts add up to the debts
+    that closed accounts have left."""
+    used: float = 0.0
+    """The seconds that it has had since it was opened."""
     accounts: dict[Hashable, _Account] = field(default_factory=dict)
 
 
@@ -44,14 +51,16 @@ class Balance:
             for account in parent.accounts.values():
                 account.credit += account.part * seconds
             charged.credit -= seconds
+            charged.used += seconds
+            _write_off(parent, seconds)
             parent = charged
 
-    def part(self, path: Path) -> float:
-        """Return the fraction of its parent's time that an open account is due."""
-        account = self._root
-        for name in path:
-            account = account.accounts[name]
-        return account.part
+    def owed(self, parent: Path, apart_from: Collection[Path]) -> float:
+        """Return the total credit of the accounts in an open one, apart from some of them."""
+        accounts = self._root.accounts
+        for name in parent:
+            accounts = accounts[name].accounts
+        return sum(account.credit for name, account in accounts.items() if (*parent, name) not in apart_from)
 
     def order(self, horizon: float, first: Sequence[Path] = ()) -> list[Path]:
         """Return all paths, sorted at each level by the credit that they would have after waiting for
@@ -87,13 +96,27 @@ def _set_weights(parent: _Account, weights: Mapping[Path, tuple[float, float]]) 
     parent.accounts = {name: parent.accounts.get(name) or _Account() for name in below}
     column = 0 if any(first for first, _ in weights.values()) else 1
     total = sum(weight[column] for weight in weights.values())
-    # Closed accounts have left credits or debts behind. The others absorb them, so a newcomer starts level.
-    surplus = sum(account.credit for account in parent.accounts.values())
+    # The credit of a closed account cancels debts. Its debt cancels no credit, or the users of short jobs could
+    # take their time in advance and never repay it.
+    deficit = min(0.0, sum(account.credit for account in parent.accounts.values()))
     for name, account in parent.accounts.items():
         own = sum(weight[column] for weight in below[name].values())
         account.part = own / total if total else 1 / len(below)
-        account.credit -= surplus * account.part
+        account.credit -= deficit * account.part
         _set_weights(account, below[name])
+
+
+def _write_off(parent: _Account, seconds: float) -> None:
+    """Reduce the debts of closed accounts, so that a user who comes much later starts level.
+
+    Nothing is written off beside an account that has had little time. In a stream of short jobs, the later ones
+    therefore repay those debts by waiting.
+    """
+    accounts = parent.accounts.values()
+    debts = sum(account.credit for account in accounts)
+    if debts > 0 and all(account.used > debts for account in accounts if account.part):
+        for account in accounts:
+            account.credit -= account.part * min(debts, _WRITE_OFF_RATE * seconds)
 
 
 def _order(parent: _Account, path: Path, horizon: float, places: Mapping[Path, int]) -> list[Path]:

@@ -21,6 +21,8 @@ _CHANCE_RELOADS = 2
 """This many reloads in a row do not prove that memory is short. An owner's change of jobs can also close another's scene."""
 _TURNS_UNTIL_RETRY = 40
 """If memory was short, short turns are tried again after this many long ones. Each try costs a few loads."""
+_MAX_NEWCOMERS = 4
+"""More early turns than this at a time would spend most of the node's time on interrupting each other."""
 _MAX_REMEMBERED_SECONDS = 600.0
 """An owner who has had no work for this long is a newcomer again."""
 
@@ -40,11 +42,10 @@ class _Turn:
 class _Service:
     """What this node has done for a user, or for one of a user's machines."""
 
-    began_at: float
     served_at: float
     seconds: float = 0.0
-    lost_seconds: float = 0.0
-    """Its share of the time that went to the first turns of others, less the time that it has had since."""
+    is_early: bool = False
+    """Whether its first turn may interrupt the turns of its siblings."""
     job: JobId | None = None
     """The job that was started last."""
     expected_loads: int = 0
@@ -73,10 +74,6 @@ class TurnHolders:
         self._accounts: set[Path] = set()
         self._newcomers: list[Path] = []
         """The accounts whose first turn was not over at the last ranking, best first."""
-        self._parts: dict[Path, float] = {}
-        """For each owner that this node has served and still serves, the fraction of its parent's time that it is due."""
-        self._overdue: set[Path] = set()
-        """The owners whose siblings get no first turns for now. Otherwise a stream of newcomers would starve them."""
 
     def open_accounts(self, paths: Collection[Path], now: float) -> None:
         """Forget the accounts that have closed. An owner is remembered for as long as this node has worked
@@ -89,7 +86,6 @@ class TurnHolders:
         }
         self._accounts = {account for path in paths for account in _accounts_of(path)}
         self._turns = {parent: turn for parent, turn in self._turns.items() if turn.holder in self._accounts}
-        self._newcomers, self._parts = [], {}
 
     def keeps_scenes_open(self, paths: Collection[Path], depth: int, now: float) -> bool:
         """Return whether the accounts at this depth can alternate without loading their scenes again.
@@ -100,26 +96,15 @@ class TurnHolders:
         services = (self._services[account] for account in accounts if account in self._services)
         return len(accounts) <= OPEN_JOBS and all(now >= service.reloads_until for service in services)
 
-    def find_overdue(self, paths: Collection[Path], balance: Balance, long_turn: float) -> None:
-        """Find the owners that have lost a long turn to first turns. They stay overdue until that is repaid.
-
-        The balance cannot tell, because it forgets a newcomer's debt as soon as the job ends.
-        """
-        owners = {path[:depth] for path in paths for depth in OWNER_DEPTHS}
-        self._parts = {owner: balance.part(owner) for owner in owners if owner in self._services}
-        self._overdue = {
-            owner
-            for owner in self._parts
-            if self._services[owner].lost_seconds > (0.0 if owner in self._overdue else long_turn)
-        }
-
-    def pass_over(self, skipped: Collection[Path], served: Path) -> None:
-        """An owner who has no work when its turn comes loses nothing, and must not hold up newcomers."""
-        idle = {account for path in skipped for account in _accounts_of(path)}.difference(
-            _accounts_of(served)
-        )
-        for account in idle.intersection(self._services):
-            self._services[account].lost_seconds = 0.0
+    def admit(self, paths: Collection[Path], balance: Balance, long_turn: float, now: float) -> None:
+        """Give each new owner an early first turn, unless earlier newcomers have cost its siblings a long turn
+        that is not repaid yet. Otherwise a stream of newcomers would starve them."""
+        for owner in (path[:depth] for path in paths for depth in OWNER_DEPTHS):
+            if owner not in self._services:
+                owed = balance.owed(owner[:-1], apart_from=self._newcomers)
+                rivals = sum(other[:-1] == owner[:-1] for other in self._newcomers)
+                is_early = owed < long_turn and rivals < _MAX_NEWCOMERS
+                self._services[owner] = _Service(now, is_early=is_early)
 
     def first_accounts(
         self, paths: Collection[Path], lengths: Sequence[float], shortest: float
@@ -128,7 +113,8 @@ class TurnHolders:
         turns that still last.
 
         `paths` are those with a part of this node, and `lengths` are the seconds of a turn at each depth.
-        A first turn lasts for at least `shortest` seconds.
+        An early first turn is half as long, because the debt of a whole one would cost the owner a round.
+        After `shortest` seconds it gives way to later newcomers.
         """
         accounts = dict.fromkeys(account for path in paths for account in _accounts_of(path))
         lasting = {turn.holder for parent, turn in self._turns.items() if turn.seconds < lengths[len(parent)]}
@@ -136,15 +122,16 @@ class TurnHolders:
             # A turn lasts as long as those that contain it. Changing jobs in the middle of an owner's turn
             # would be one more load, and would close the scene of the other owner.
             turn.is_held = turn.holder in accounts and not lasting.isdisjoint(_accounts_of(turn.holder))
-        indebted = {account[:-1] for account in self._overdue}
-        self._newcomers = [
-            account
-            for account in accounts
-            if len(account) in OWNER_DEPTHS
-            and account[:-1] not in indebted
-            and self._seconds(account) < max(shortest, lengths[len(account) - 1])
+        newcomers = [
+            owner
+            for owner, service in self._services.items()
+            if owner in accounts
+            and service.is_early
+            and service.seconds < max(shortest, lengths[len(owner) - 1] / 2)
         ]
-        self._newcomers.sort(key=lambda account: self._newcomer_order(account, shortest))
+        fresh = [owner for owner in newcomers if self._services[owner].seconds < shortest]
+        # The latest of the others continues first, because its scene is still open.
+        self._newcomers = fresh + [owner for owner in reversed(newcomers) if owner not in fresh]
         return [*self._newcomers, *(turn.holder for turn in self._turns.values() if turn.is_held)]
 
     def has_just_begun(self, path: Path, short: float) -> bool:
@@ -152,19 +139,10 @@ class TurnHolders:
         turns = ((self._turns.get(path[: depth - 1]), path[:depth]) for depth in OWNER_DEPTHS)
         return any(turn and turn.holder == account and turn.seconds < short for turn, account in turns)
 
-    def _newcomer_order(self, account: Path, shortest: float) -> tuple[int, float]:
-        """A first turn gives way to that of a later newcomer, but not before it has lasted `shortest` seconds."""
-        if (service := self._services.get(account)) is None:
-            return 1, 0.0
-        return 0 if service.seconds < shortest else 2, -service.began_at
-
-    def _seconds(self, account: Path) -> float:
-        return self._services[account].seconds if account in self._services else 0.0
-
     def note_start(self, path: Path, job: Job, now: float) -> None:
         for account in _accounts_of(path):
             if len(account) in OWNER_DEPTHS:
-                self._services.setdefault(account, _Service(now, now)).note_start(job, now)
+                self._services.setdefault(account, _Service(now)).note_start(job, now)
             turn = self._turns.setdefault(account[:-1], _Turn(account))
             # A first turn only interrupts the current one, whose scene is probably still open afterwards.
             if account != turn.holder and account not in self._newcomers:
@@ -178,17 +156,9 @@ class TurnHolders:
             if service := self._services.get(account):
                 service.seconds += seconds
                 service.served_at = now
-                service.lost_seconds = max(0.0, service.lost_seconds - seconds)
                 service.reload_seconds = max(0.0, service.reload_seconds - LOAD_SHARE * seconds)
             if (turn := self._turns.get(account[:-1])) and turn.holder == account:
                 turn.seconds += seconds
-            if account in self._newcomers:
-                self._charge_first_turn(account, seconds)
-
-    def _charge_first_turn(self, newcomer: Path, seconds: float) -> None:
-        for owner, part in self._parts.items():
-            if owner != newcomer and owner[:-1] == newcomer[:-1]:
-                self._services[owner].lost_seconds += part * seconds
 
 
 def _accounts_of(path: Path) -> Iterator[Path]:

@@ -30,6 +30,8 @@ class UserShares:
         """Increases when the shares are computed again."""
         self.jobs: list[Job] = []
         """The jobs that have a share. It is empty unless they have several owners."""
+        self.lone_job: Job | None = None
+        """One of the jobs, if they all have the same owner."""
         self._dues: dict[JobId, float] = {}
         self._parts: Allotment = {}
         self._weights: dict[tuple[str, str | None, bytes | None], int] = {}
@@ -38,7 +40,8 @@ class UserShares:
         """Compute the shares of the jobs that wait for nothing, unless the inputs are unchanged."""
         core = self._core
         jobs = [job for job in runnable if job.is_shot and job.open_work()]
-        if len({owner_of(core, job) for job in jobs}) < 2:
+        self.lone_job = jobs[0] if len({owner_of(core, job) for job in jobs}) == 1 else None
+        if self.lone_job:
             jobs = []
         key = bool(jobs) and (farm_inputs(core), tuple(map(job_inputs, jobs)))
         if key == self._key:

@@ -63,7 +63,8 @@ class UserTurns:
         lengths = self._turn_lengths(slowest_load, change_seconds(fronts, queues))
         if next_job and is_awaited(next_job, queues):
             lengths = [short for _ in lengths]
-        self._holders.find_overdue(self._jobs_here, self._balance, max(horizon, slowest_load / LOAD_SHARE))
+        long_turn = max(horizon, slowest_load / LOAD_SHARE)
+        self._holders.admit(self._jobs_here, self._balance, long_turn, core.now)
         first_accounts = self._holders.first_accounts(self._jobs_here, lengths, short + slowest_load)
         self._order = self._balance.order(horizon, first_accounts)
         owners = dict.fromkeys(path[_OWNER] for path in self._order)
@@ -101,9 +102,7 @@ class UserTurns:
         self._unit_seconds, self._unit_began = core.now - self._unit_began, core.now
         if was_ranked and path in self._order:
             kept = _KEPT_TURNS * max(core.config.turn_seconds, self._unit_seconds)
-            skipped = self._order[: self._order.index(path)]
-            self._balance.pass_over(skipped, path, kept)
-            self._holders.pass_over(skipped, path)
+            self._balance.pass_over(self._order[: self._order.index(path)], path, kept)
         self._holders.note_start(path, job, core.now)
 
     def note_change(self, job: Job) -> None:
@@ -148,5 +147,7 @@ class UserTurns:
             weights[path] = here + part, due + shares.due(job)
             if part:
                 self._jobs_here[path] = job
+        if shares.lone_job:  # Its owner keeps its credit through a gap between the jobs of others.
+            weights[self._path(shares.lone_job)[_OWNER]] = 1.0, 1.0
         self._balance.set_weights(weights)
         self._holders.open_accounts(weights, self._core.now)
