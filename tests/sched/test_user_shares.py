@@ -111,6 +111,17 @@ def test_a_debt_outlives_its_account_and_is_written_off_in_time():
     assert balance.owed((), apart_from=()) == 0
 
 
+def test_a_user_s_debt_is_repaid_by_the_machine_that_caused_it():
+    balance, slow, quick, ben = Balance(), ("ann", "slow"), ("ann", "quick"), ("ben", "desk")
+    balance.set_weights({slow: (1, 0), quick: (0, 0), ben: (1, 0)})
+    balance.charge(slow, 1200)  # Half of this frame is more than it was due.
+    balance.set_weights({slow: (0, 0), quick: (1, 0), ben: (1, 0)})
+    balance.charge(ben, 1200)  # Now the other machine was due half, and got nothing.
+    balance.set_weights({slow: (1, 0), quick: (1, 0), ben: (2, 0)})
+    balance.charge(quick, 1100)
+    assert balance.order(0).index(quick) < balance.order(0).index(slow)
+
+
 def shot(user, name, frames=400):
     return replace(manifest(name, frames=frames, buckets=1), submitter=f"{user}@desk")
 

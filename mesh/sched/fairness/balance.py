@@ -93,6 +93,7 @@ def _set_weights(parent: _Account, weights: Mapping[Path, tuple[float, float]]) 
     for path, weight in weights.items():
         if path:
             below.setdefault(path[0], {})[path[1:]] = weight
+    is_same = parent.accounts.keys() == below.keys()
     parent.accounts = {name: parent.accounts.get(name) or _Account() for name in below}
     column = 0 if any(first for first, _ in weights.values()) else 1
     total = sum(weight[column] for weight in weights.values())
@@ -101,7 +102,11 @@ def _set_weights(parent: _Account, weights: Mapping[Path, tuple[float, float]]) 
     deficit = min(0.0, sum(account.credit for account in parent.accounts.values()))
     for name, account in parent.accounts.items():
         own = sum(weight[column] for weight in below[name].values())
-        account.part = own / total if total else 1 / len(below)
+        part = own / total if total else 1 / len(below)
+        if is_same:
+            # The parent's credit or debt arose under the old parts, but will be repaid under the new ones.
+            account.credit += (account.part - part) * parent.credit
+        account.part = part
         account.credit -= deficit * account.part
         _set_weights(account, below[name])
 
