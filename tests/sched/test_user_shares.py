@@ -111,6 +111,36 @@ def test_a_debt_outlives_its_account_and_is_written_off_in_time():
     assert balance.owed((), apart_from=()) == 0
 
 
+def minutes_until_served(balance, newcomer, other):
+    balance.set_weights({other: (1, 0), newcomer: (1, 0)})
+    minutes = 0
+    while balance.order(0)[0] != newcomer:
+        balance.charge(other, 60)
+        minutes += 1
+    return minutes
+
+
+def test_a_newcomer_does_not_repay_a_long_frame_that_another_user_had_an_hour_ago():
+    balance, ann, ben = Balance(), ("ann",), ("ben",)
+    balance.set_weights({ann: (1, 0), ben: (1, 0)})
+    balance.charge(ben, 4 * HOUR)
+    balance.set_weights({ann: (1, 0)})
+    for _ in range(60):
+        balance.charge(ann, 60)
+    assert minutes_until_served(balance, ("cy",), ann) <= 11
+
+
+def test_a_long_job_keeps_its_share_beside_a_stream_of_long_stills():
+    balance, ann, minutes = Balance(), ("ann",), 0
+    for number in range(40):
+        student = (f"student{number}",)
+        minutes += minutes_until_served(balance, student, ann)
+        for _ in range(60):
+            balance.charge(student, 60)
+        balance.set_weights({ann: (1, 0)})
+    assert minutes / (minutes + 40 * 60) > 0.4
+
+
 def test_a_user_s_debt_is_repaid_by_the_machine_that_caused_it():
     balance, slow, quick, ben = Balance(), ("ann", "slow"), ("ann", "quick"), ("ben", "desk")
     balance.set_weights({slow: (1, 0), quick: (0, 0), ben: (1, 0)})

@@ -17,6 +17,9 @@ Path = tuple[Hashable, ...]
 _WRITE_OFF_RATE = 0.25
 """The debts of closed accounts shrink by this much for each second of work. At a higher rate, the gaps between
 short jobs would cancel most of what those jobs owe."""
+_LARGE_DEBTS_SECONDS = 600.0
+"""Debts above this come from long frames, and a newcomer would wait for hours behind them. The excess decays
+with this time constant."""
 
 
 @dataclass(slots=True)
@@ -28,6 +31,8 @@ class _Account:
     that closed accounts have left."""
     used: float = 0.0
     """The seconds that it has had since it was opened."""
+    is_survivor: bool = False
+    """Whether a sibling has closed since it was opened."""
     accounts: dict[Hashable, _Account] = field(default_factory=dict)
 
 
@@ -94,6 +99,9 @@ def _set_weights(parent: _Account, weights: Mapping[Path, tuple[float, float]]) 
         if path:
             below.setdefault(path[0], {})[path[1:]] = weight
     is_same = parent.accounts.keys() == below.keys()
+    if parent.accounts.keys() - below.keys():
+        for account in parent.accounts.values():
+            account.is_survivor = True
     parent.accounts = {name: parent.accounts.get(name) or _Account() for name in below}
     column = 0 if any(first for first, _ in weights.values()) else 1
     total = sum(weight[column] for weight in weights.values())
@@ -114,14 +122,20 @@ def _set_weights(parent: _Account, weights: Mapping[Path, tuple[float, float]]) 
 def _write_off(parent: _Account, seconds: float) -> None:
     """Reduce the debts of closed accounts, so that a user who comes much later starts level.
 
-    Nothing is written off beside an account that has had little time. In a stream of short jobs, the later ones
+    Nothing is written off beside a new account that has had little time. In a stream of jobs, the later ones
     therefore repay those debts by waiting.
     """
-    accounts = parent.accounts.values()
-    debts = sum(account.credit for account in accounts)
-    if debts > 0 and all(account.used > debts for account in accounts if account.part):
-        for account in accounts:
-            account.credit -= account.part * min(debts, _WRITE_OFF_RATE * seconds)
+    debts = sum(account.credit for account in parent.accounts.values())
+    if debts <= 0:
+        return
+    earning = [account for account in parent.accounts.values() if account.part]
+    amount = 0.0
+    if all(account.used > debts for account in earning):
+        amount += _WRITE_OFF_RATE * seconds
+    if all(account.is_survivor for account in earning):
+        amount += max(0.0, debts - _LARGE_DEBTS_SECONDS) * min(1.0, seconds / _LARGE_DEBTS_SECONDS)
+    for account in earning:
+        account.credit -= account.part * min(debts, amount)
 
 
 def _order(parent: _Account, path: Path, horizon: float, places: Mapping[Path, int]) -> list[Path]:

@@ -97,8 +97,8 @@ class TurnHolders:
         return len(accounts) <= OPEN_JOBS and all(now >= service.reloads_until for service in services)
 
     def admit(self, paths: Collection[Path], balance: Balance, long_turn: float, now: float) -> None:
-        """Give each new owner an early first turn, unless earlier newcomers have cost its siblings a long turn
-        that is not repaid yet. Otherwise a stream of newcomers would starve them."""
+        """Give each new owner an early first turn, unless its siblings are owed a long turn or too many early
+        turns are unfinished. Otherwise a stream of newcomers would starve the siblings."""
         for owner in (path[:depth] for path in paths for depth in OWNER_DEPTHS):
             if owner not in self._services:
                 owed = balance.owed(owner[:-1], apart_from=self._newcomers)
