@@ -8,6 +8,7 @@ import sys
 import time
 from contextlib import closing
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -342,3 +343,33 @@ def test_a_stale_plate_is_found_after_all_jobs_were_deleted(farm, disk):
 
         assert in_panel(film, "comp").reason == "waits for hall" == listed_row(film, "comp")[1]
     shutil.rmtree(farm.clients[DESK].paths.recipes, ignore_errors=True)
+
+
+@pytest.mark.parametrize("is_copy", [False, True])
+def test_a_stale_plate_is_found_in_a_project_that_was_renamed_or_copied(film, is_copy):
+    for name in ("hall", "comp", "grade"):
+        render(film, name)
+    original = film.folder
+    film.move()
+    if is_copy:
+        shutil.copytree(film.folder, original, symlinks=True)
+    assert in_panel(film, "grade").state == "up-to-date"
+
+    edit(film, "chair")
+
+    assert in_panel(film, "comp").reason == "waits for hall"
+    assert in_panel(film, "grade").reason == "waits for comp"
+    edit(film, "comp")
+    render(film, "comp")  # now none of its own records leads to the old place
+    assert in_panel(film, "comp").reason == "waits for hall"
+
+
+def test_a_copy_of_a_project_does_not_wait_for_the_plate_of_the_original(film):
+    for name in ("hall", "comp"):
+        render(film, name)
+    copy = shutil.copytree(film.folder, f"{film.folder}-copy", symlinks=True)
+    edit(film, "chair")
+
+    film.folder = Path(copy)
+
+    assert in_panel(film, "comp").state == "up-to-date"

@@ -31,11 +31,11 @@ from mesh.jobs.planning.recorded_scenes import RecordedPlanners, ShotNotComparab
 from mesh.jobs.planning.shot_requests import history_as_compared, history_of_planned
 from mesh.jobs.planning.submitted_films import StatedShot, SubmittedFilms, plan_stated
 from mesh.jobs.results.drives import Drives
-from mesh.jobs.results.recipes import Records
+from mesh.jobs.results.recipes import Input, Records
 from mesh.jobs.shots.facts import ShotAddress, ShotRecords, frames_in
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.loading import RecipeNames, ShotLoader
-from mesh.jobs.shots.sources import recorded_inputs, sources_of
+from mesh.jobs.shots.sources import recorded_inputs, sources_in_project, sources_of
 from mesh.jobs.shots.status import ShotFinding, film_order, status_of
 from mesh.jobs.spec.job_spec import JobSpec
 from mesh.jobs.spec.options import FIELDS
@@ -174,13 +174,15 @@ class ShotCheck:
         shots: list[ShotStatus] = []
         files: dict[str, bool] = {}
         current: list[ShotHistory] = []
+        inputs: list[Input] = []
         for job in jobs:
             history = history_as_compared(history_of_planned(job, loader), job)
             shots.append(as_a_press_finds_it(status_of(history, self._finding(job)), job, planner.records))
             files |= compared_files(job, history, shots[-1], planner.records)
-            if shots[-1].state is ShotState.UP_TO_DATE:
+            if shots[-1].state is ShotState.UP_TO_DATE and job.update:
                 current.append(history)
-        sources = sources_of(current, loader, planner.records)
+                inputs += job.update.recipe.inputs
+        sources = sources_in_project(current, inputs, loader, planner.records)
         awaited = (other.name for job in jobs if job.update for other in job.update.waits_on_farm)
         names = (*(source.name for source in sources), *awaited)
         others = [source for source in sources if source.address.id not in {shot.shot for shot in shots}]
