@@ -349,6 +349,51 @@ def agreed(film: Film) -> dict[str, str]:
     return {name: status.state for name, status in shown.items()}
 
 
+@pytest.mark.parametrize("is_named", [True, False])
+def test_a_shot_that_another_job_file_has_submitted_last_keeps_its_row(film, checks, is_named):
+    def entries(*names: str) -> str:
+        text = film.job_file(film.shots[name] for name in names)
+        return text if is_named else re.sub(r"(?m)^name = .*\n", "", text)
+
+    succeed(film, "submit", file := film.save("film.toml", entries("hall", "van", "yard")), "--update")
+    client, own = film.client(DESK), film_id(film)
+    succeed(film, "submit", film.save("trailer.toml", entries("van")), "--update")
+    hall, van, yard = client.film(own).shots
+    assert [row.status.state for row in (hall, van, yard)] == ["up-to-date", "unchecked", "up-to-date"]
+    assert (van.status.name, van.status.reason) == ("van", "trailer.toml has submitted it last")
+    assert (van.command, downloaded(film, own)[0]) == ("mesh submit film.toml --update", True)
+    succeed(film, "submit", file, "--update")
+    assert set(agreed(film).values()) == {"up-to-date"}
+
+
+@pytest.mark.parametrize("name", ["van", "hall"], ids=["another shot", "a namesake"])
+def test_a_shot_whose_only_job_was_deleted_keeps_its_row(film, name):
+    file = update(film, "hall")
+    client, own = film.client(DESK), film_id(film)
+    film.save("film.toml", file.read_text() + film.job_file([film.shots[name]]).replace("out/", "other/"))
+    succeed(film, "submit", file, "--update", "--deliver", "--paused")
+    (new,) = (job.job for job in client.jobs() if job.state == "paused")
+    succeed(film, "cancel", new)
+    succeed(film, "delete", new)
+    film.restart(DESK, kill=False)
+    found = [(row.status.name, row.status.state) for row in film.client(DESK).film(own).shots]
+    assert (found, downloaded(film, own)[0]) == ([("hall", "up-to-date"), (name, "stale")], True)
+
+
+def test_a_shot_with_several_entries_has_one_row(film):
+    entry = film.job_file([film.shots["hall"]])
+    file = film.save("film.toml", entry.replace('"1-2"', '"1"') + entry.replace('"1-2"', '"2"'))
+    succeed(film, "submit", file, "--update")
+    assert [row.status.name for row in film.client(DESK).film(film_id(film)).shots] == ["hall"]
+
+
+def test_a_shot_that_another_machine_has_rendered_is_not_called_unrendered(film):
+    assert run(film, RACK, "submit", job_file(film, "van"), "--update")[0] == 0
+    run(film, DESK, "submit", job_file(film, "hall", "van"), "--update")
+    van = rows(film)["van"].status
+    assert (van.state, RACK in van.reason) == ("unchecked", True)
+
+
 def test_a_draft_gets_no_check_mark_and_its_row_names_the_option(film):
     file = update(film, "hall")
     succeed(film, "submit", file, "--update", "--resolution", "6x4")

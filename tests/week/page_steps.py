@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterator
 from functools import partial
 
@@ -10,7 +11,7 @@ from tests.week.film import Film
 from tests.week.film_rules import settle
 from tests.week.film_steps import PLATES, edit, require, run, submit, update
 from tests.week.model import DESK
-from tests.week.shot_listing import STALE, listed_shots
+from tests.week.shot_listing import STALE, UP_TO_DATE, listed_shots
 from tests.week.steps import Step, step
 
 PAGE_STEPS: dict[str, Step] = {}
@@ -62,6 +63,53 @@ def update_on_the_page(film: Film, change: str = "chair", at_once: bool = True) 
     require((f"{path} was replaced" for path in changed if path not in touched), str(outcomes))
     _, output = submit(film, film.shots, "--update", "--json")
     require(["the command had something left to do"] * (film.files() != files), f"{outcomes}\n{output}")
+
+
+def _film_is_whole(film: Film, user: WebUser) -> Iterator[str]:
+    """Whoever has a shot's records, the page lists it, and claims no more than the command."""
+    listed = listed_shots(film, film.folder / ".some.toml")
+    path = f"/v1/films/{listed[0]['film_id']}"
+    shown = [row["status"] for row in user.get(f"{path}?wait=600").json["shots"]]
+    if [row["name"] for row in shown] != [row["name"] for row in listed]:
+        yield f"the page has {[row['name'] for row in shown]}, which are not the shots of the job file"
+        return
+    for row, own in zip(shown, listed, strict=True):
+        if row["state"] == UP_TO_DATE and own["state"] != UP_TO_DATE:
+            yield f"{row['name']} has a check mark, but is {own['state']}"
+    is_complete = "_incomplete.zip" not in str(user.get(f"{path}/frames.zip").headers)
+    if is_complete and not all(row["versions"] for row in shown):
+        yield "the zip lacks a shot, but is not marked as incomplete"
+
+
+@page_step(2, name=PLATES, is_edited=(True, False))
+def share_with_a_trailer(film: Film, name: str = "yard", is_edited: bool = True) -> None:
+    """Another job file submits one of the film's shots, and the film's next update takes it back."""
+    update(film)
+    user = WebUser.of(film.client(DESK), "viewer")
+    run(film, DESK, "submit", film.save(".trailer.toml", film.job_file([film.shots[name]])), "--update")
+    settle(film)
+    if is_edited:
+        edit(film, name)
+    require(_film_is_whole(film, user), "")
+    update(film)
+    require(_film_is_whole(film, user), "")
+
+
+@page_step(1)
+def delete_a_new_shot(film: Film) -> None:
+    """The job file gains a shot, whose job is deleted before its first frame."""
+    update(film)
+    client, file = film.client(DESK), film.folder / ".some.toml"
+    entry = film.job_file([film.shots["hall"]]).replace('name = "hall"', 'name = "extra"')
+    entry = re.sub(r"(?m)^(movie|imf|fps) = .*\n", "", entry).replace("out/hall/hall", "extra/extra")
+    film.save(file.name, file.read_text() + entry)
+    run(film, DESK, "submit", file, "--update", "--deliver", "--paused")
+    for job in client.jobs():
+        if job.name == "extra":
+            run(film, DESK, "cancel", job.job)
+            run(film, DESK, "delete", job.job)
+    require(_film_is_whole(film, WebUser.of(client, "viewer")), "")
+    update(film)
 
 
 def submit_alone(film: Film, name: str, **changes: object) -> tuple[int, str]:

@@ -358,6 +358,9 @@ FILMS = {
     "watched_film": """
         update_by_watched_folder()
         edit(name="hall")
+    "shots_without_records": """
+        share_with_a_trailer(name="yard")
+        delete_a_new_shot()""",
         update_by_watched_folder()""",
 }
 

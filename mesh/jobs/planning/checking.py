@@ -33,6 +33,7 @@ from mesh.jobs.planning.submitted_films import StatedShot, SubmittedFilms, plan_
 from mesh.jobs.results.drives import Drives
 from mesh.jobs.results.recipes import Input, Records
 from mesh.jobs.shots.facts import ShotAddress, ShotRecords, frames_in
+from mesh.jobs.shots.films import FilmMembers
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.loading import RecipeNames, ShotLoader
 from mesh.jobs.shots.sources import recorded_inputs, sources_in_project, sources_of
@@ -58,6 +59,8 @@ class CheckedShot(NamedTuple):
     job: PlannedJob | None
     """Its planned update, if it could be compared."""
     stated: StatedShot = StatedShot()
+    members: FilmMembers | None = None
+    """The shots of its job file. Only the first checked shot of each file has them."""
 
 
 class CheckedRequest(NamedTuple):
@@ -124,7 +127,8 @@ class ShotCheck:
             for renderer in {recipe.options["engine"] for recipe in recipes if recipe}:
                 with suppress(MeshError):  # its shots' rows report it
                     inspections.enter_context(engine(renderer).inspecting())
-            return self._recorded(shots, SubmittedFilms(self._planner, self._planners))
+            films = SubmittedFilms(self._planner, self._planners)
+            return _with_members(self._recorded(shots, films), films)
 
     def _recorded(
         self, histories: Sequence[ShotHistory], films: SubmittedFilms | None = None
@@ -356,6 +360,18 @@ class ShotCheck:
         elif prepared and prepared.lacking and not (update.waits_for or update.waits_on_farm):
             found = refusal_of(self._drives.behind(prepared.lacking[0]) or prepared.lacking[0])
         return replace(found, frames=job.scene.frames, film=job.spec.film, destination=destination)
+
+
+def _with_members(shots: Sequence[CheckedShot], films: SubmittedFilms) -> list[CheckedShot]:
+    found, by_file = list(shots), defaultdict[str, list[int]](list)
+    for at, shot in enumerate(shots):
+        if shot.history.film:
+            by_file[shot.history.film.file].append(at)
+    for file, places in by_file.items():
+        with suppress(MeshError, OSError):  # the rows of its shots report it
+            members = films.members(file, [shots[at].history for at in places])
+            found[places[0]] = shots[places[0]]._replace(members=members)
+    return found
 
 
 def _recorded_row(history: ShotHistory, planners: RecordedPlanners, *, may_skip_scan: bool = False) -> _Row:

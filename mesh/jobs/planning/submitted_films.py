@@ -1,4 +1,4 @@
-"""Finds what a job file says about its recorded shots, as long as that file is as it was submitted."""
+"""Finds which shots a job file has, and what it says about the recorded ones, as long as that file is as it was submitted."""
 
 from __future__ import annotations
 
@@ -9,6 +9,7 @@ from collections.abc import Sequence
 from contextlib import suppress
 from dataclasses import replace
 from functools import cache, cached_property, partial
+from itertools import chain
 from pathlib import Path
 from typing import Any, NamedTuple
 
@@ -16,6 +17,7 @@ from mesh.api.terms import JobTerms
 from mesh.config.settings import NodeConfig
 from mesh.engines.contract import SceneContents
 from mesh.engines.protocol import Existing
+from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import MeshError, Mistakes
 from mesh.jobs.inputs.job_files.reading import JobEntry, parse_job_file, read_job_file
 from mesh.jobs.inputs.job_files.specs import engine_of_entry, entry_spec
@@ -32,6 +34,7 @@ from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.results.versions import versions_folder
 from mesh.jobs.shots.facts import ShotAddress
+from mesh.jobs.shots.films import FilmMember, FilmMembers
 from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.shots.loading import RecipeNames
 from mesh.jobs.shots.repeating import is_watched
@@ -88,8 +91,6 @@ class StatedShot(NamedTuple):
     """It updates the shot alone. None if the file does not state this shot, as after `-o` on the command line."""
     extra_flags: tuple[str, ...] = ()
     """The options of its last submission that `spec` would undo."""
-    batch: tuple[JobSpec, ...] = ()
-    """All shots that its entry has now, if that is a batch."""
     has_left: bool = False
     """Whether its batch no longer has it."""
 
@@ -104,6 +105,7 @@ class SubmittedFilms:
     def __init__(self, planner: Planner, planners: RecordedPlanners) -> None:
         self._planner, self._planners = planner, planners
         self._entries = cache(self._read_entries)
+        self._content = cache(self._read_content)
         self._expanded: dict[tuple[JobEntry, Planner], _Members | MeshError] = {}
         self.stated = cache(self._find)
         """Raises the errors of the shot's entry, DriveHangs and NotMounted."""
@@ -119,6 +121,34 @@ class SubmittedFilms:
                 named = _with_name_of(shot, *self._members(entry, self._planners.of(shot)))
                 return any(_has_place(spec, shot) for spec in named)
         return True
+
+    def members(self, file: str, shots: Sequence[ShotHistory]) -> FilmMembers:
+        """All shots of a job file. `shots` are some of its recorded ones. Raises BadJobFile, DriveHangs and OSError."""
+        requests = (recipe.request for recipe in self._recipes if recipe.request)
+        places = (*(shot.film for shot in shots), *(request.film for request in requests))
+        digests = dict.fromkeys(place.digest for place in places if place and place.file == file)
+        entries = next(filter(None, (self._entries(file, digest) for digest in digests)), [])
+        # The scenes of a watched file may be opened only with its watcher's restrictions.
+        lenders = list(filter(is_watched, shots)) if self.is_watched(file) else shots
+        planner = self._planners.of(lenders[0]) if lenders else None
+        listed = (self._members_of_entry(entry, index, planner) for index, entry in enumerate(entries))
+        return FilmMembers(file, tuple(chain.from_iterable(listed)))
+
+    def _members_of_entry(self, entry: JobEntry, index: int, planner: Planner | None) -> list[FilmMember]:
+        name = next(iter(entry.texts("name") or (Path(file).stem for file in entry.texts("file"))), "")
+        if planner is None:
+            return [FilmMember(name, index)]
+        try:
+            whole, members = self._members(entry, planner)
+            if whole.checks_out:
+                return [FilmMember(name, index)]
+            planner.drives.wait_for(versions_folder(spec.output) for spec in members if spec.output)
+            return [
+                FilmMember(_likely_name(spec), index, spec.frames or "", _place_of(spec), whole.is_batch)
+                for spec in members
+            ]
+        except (MeshError, OSError):
+            return [FilmMember(name, index, is_refused=True)]
 
     def is_watched(self, file: str) -> bool:
         """Submitting a scene alone replaces the request of its watcher, so one shot's records cannot tell."""
@@ -165,18 +195,20 @@ class SubmittedFilms:
         whole, members = self._members(entries[film.index], planner)
         if whole.checks_out:
             return StatedShot()
-        batch = members if whole.is_batch else ()
         named = _with_name_of(shot, whole, members)
         planner.drives.wait_for(versions_folder(spec.output) for spec in named if spec.output)
         spec = next((spec for spec in named if _has_place(spec, shot)), None)
         if spec is None:
-            return StatedShot(batch=batch, has_left=bool(batch) and not named)
+            return StatedShot(has_left=whole.is_batch and not named)
         last = recorded_spec(shot, shot.frames)
-        return StatedShot(*(_with_options_of_run(spec, last) if last else (spec, ())), batch)
+        return StatedShot(*_with_options_of_run(spec, last)) if last else StatedShot(spec)
+
+    def _read_content(self, file: str) -> bytes:
+        self._planner.drives.wait_for([file])
+        return read_job_file(Path(file)) if os.path.isfile(file) else b""
 
     def _read_entries(self, file: str, digest: str) -> list[JobEntry]:
-        self._planner.drives.wait_for([file])
-        data = read_job_file(Path(file)) if os.path.isfile(file) else b""
+        data = self._content(file)
         is_same = hashlib.sha256(data).hexdigest() == digest
         return parse_job_file(Path(file), data, lambda _warning: None) if is_same else []
 
@@ -279,9 +311,24 @@ def _with_name_of(shot: ShotHistory, whole: JobSpec, members: Sequence[JobSpec])
 
 def _has_place(spec: JobSpec, shot: ShotHistory) -> bool:
     """Whether it writes into the shot's folder. Only a scan can tell for a scene that chooses its own output."""
-    folder = real_path(versions_folder(spec.output or DEFAULT_FOLDER))
-    place = ShotAddress.of(shot.name, folder, "#").place
-    return spec.scene_output or os.path.dirname(place) == os.path.dirname(shot.address.place)
+    return spec.scene_output or os.path.dirname(_place_of(spec)) == os.path.dirname(shot.address.place)
+
+
+def _place_of(spec: JobSpec) -> str:
+    """As in `FilmMember`."""
+    if spec.scene_output:
+        return ""
+    output = spec.output or DEFAULT_FOLDER
+    start, padding, _ = os.path.basename(output).partition("#")
+    place = ShotAddress.of(
+        spec.name, real_path(versions_folder(output)), f"{start}#" if padding else "#"
+    ).place
+    return place if padding else place.removesuffix("#")
+
+
+def _likely_name(spec: JobSpec) -> str:
+    stem, scene = Path(spec.files[0]).stem, spec.options.get(renderer_of(spec).scene_option)
+    return spec.name or (scene_job_name(stem, scene) if spec.deliver and isinstance(scene, str) else stem)
 
 
 def _with_options_of_run(stated: JobSpec, last: JobSpec) -> tuple[JobSpec, tuple[str, ...]]:

@@ -9,6 +9,7 @@ from typing import NamedTuple
 from mesh.jobs.results.recipes import JobRecipe
 from mesh.jobs.shots.facts import ShotAddress
 from mesh.jobs.shots.history import ShotHistory
+from mesh.lazy.dataclasses import dataclass
 from mesh.model.shots import FilmPlace
 
 
@@ -30,6 +31,35 @@ class FilmAddress(NamedTuple):
     @property
     def folder(self) -> str:
         return os.path.dirname(self.path) if self.has_job_file else self.path
+
+
+@dataclass(frozen=True, slots=True)
+class FilmMember:
+    """A shot as the text of its job file states it, whether or not this machine has records of it."""
+
+    name: str
+    """Without a name in the entry, the engine may choose another."""
+    index: int
+    """As in `FilmPlace`."""
+    frames: str = ""
+    place: str = ""
+    """The start of its `ShotAddress.place`, at least to the end of the folder. Empty if only a scan can tell."""
+    is_in_batch: bool = False
+    is_refused: bool = False
+    """Whether it stands for a whole entry, whose shots could not be listed."""
+
+    def is_at(self, name: str, place: str) -> bool:
+        """Whether it is the shot with this address. A movie job's name gets an extension."""
+        has_name = name == self.name or (not self.is_in_batch and os.path.splitext(name)[0] == self.name)
+        has_folder = os.path.dirname(place) == os.path.dirname(self.place) or not self.place
+        return has_name and has_folder and place.startswith(self.place)
+
+
+@dataclass(frozen=True, slots=True)
+class FilmMembers:
+    file: str
+    shots: tuple[FilmMember, ...]
+    """It is empty unless the job file is as it was submitted."""
 
 
 def film_address(history: ShotHistory, place: FilmPlace | None) -> FilmAddress:

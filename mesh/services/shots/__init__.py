@@ -8,6 +8,7 @@ index              a row for each shot, from its records
 follower           keeps comparisons true while somebody is looking
 cut_shots          remembers across a restart which shots those have found cut
 readers            which shots read each other's files
+unrecorded         the shots of a job file that no record puts into its film
 film_rows          joins those into a row, and leaves out what a visitor may not see
 errands            limits the work that requests can cause
 updates            queues the updates that the web page asks for

@@ -10,7 +10,6 @@ from pathlib import Path
 from mesh.api.bodies.films import FilmShot, ShotUpdateStatus, UpdateStage
 from mesh.api.bodies.web import WebRole
 from mesh.jobs.shots.activity import seconds_left
-from mesh.jobs.shots.facts import ShotAddress
 from mesh.jobs.shots.repeating import why_extra_flags
 from mesh.model.shots import ShotState, ShotStatus
 from mesh.model.status import JobStatus
@@ -24,7 +23,6 @@ _CHANGED_FILM = (
     "{name} has changed since its last update. A job file can name any file or program, so the page uses it only "
     "after you have submitted it. That renders only what is stale"
 )
-_GAINED = "its batch has gained it since the last update of the job file"
 
 
 def film_row(
@@ -36,8 +34,10 @@ def film_row(
     drive_hangs: bool,
     now_ms: int,
 ) -> FilmShot:
-    if entry.is_gained:
-        return FilmShot(entry.status, obstacle=entry.obstacle, command=entry.command)
+    if entry.is_unrecorded:
+        return FilmShot(
+            entry.status, obstacle=entry.obstacle, command=entry.command, is_watched=entry.is_watched
+        )
     status = _status(entry.status, compared, drive_hangs=drive_hangs)
     if status.state in _OF_JOBS:
         status = replace(status, seconds_left=seconds_left([jobs[job] for job in status.jobs if job in jobs]))
@@ -77,19 +77,6 @@ def _status(recorded: ShotStatus, compared: FollowedShot | None, *, drive_hangs:
 def as_unchecked(entry: ShotEntry) -> ShotEntry:
     return entry._replace(
         status=replace(entry.status, state=ShotState.UNCHECKED, reason="", seconds_left=None)
-    )
-
-
-def gained_entry(sibling: ShotEntry, name: str, frames: str) -> ShotEntry:
-    """A shot that the batch of `sibling` has now, but that was never submitted with it. It has no records."""
-    film = sibling.status.film
-    shot = ShotAddress(name, film).id
-    status = ShotStatus(
-        shot, name, frames, ShotState.STALE, "not rendered yet", film_id=sibling.film.id, film=film
-    )
-    order = (*sibling.order[:2], name, "")
-    return ShotEntry(
-        status, sibling.film, order, 0, obstacle=_GAINED, command=sibling.command, is_gained=True
     )
 
 

@@ -19,6 +19,7 @@ from mesh.api.bodies.films import (
 from mesh.api.bodies.web import WebRole
 from mesh.config.paths import Paths
 from mesh.jobs.shots.facts import frames_in
+from mesh.jobs.shots.films import FilmAddress
 from mesh.jobs.shots.history import ShotHistory
 from mesh.jobs.shots.status import other_submitters
 from mesh.model.shots import ShotStatus
@@ -27,9 +28,10 @@ from mesh.node.journal.writer import unix_ms
 from mesh.node.monitoring.service_tasks import ServiceTasks
 from mesh.services.shots.errands import Errand
 from mesh.services.shots.errors import UnknownFilm, UnknownShotId
-from mesh.services.shots.film_rows import as_checked, as_unchecked, film_row, gained_entry, row_for_role
+from mesh.services.shots.film_rows import as_checked, as_unchecked, film_row, row_for_role
 from mesh.services.shots.follower import ShotFollower
 from mesh.services.shots.index import ShotEntry, ShotIndex
+from mesh.services.shots.unrecorded import unrecorded_entries, unrecorded_members
 from mesh.services.shots.updates import ShotUpdates
 
 _GLANCE_SECONDS = 0.1
@@ -39,7 +41,7 @@ _MAX_SHOTS_IN_GLANCE = 50
 _FIRST_READ_SECONDS = 30.0
 _OUTLINE_SECONDS = 2.0
 """A page stays on the film that it opens with, so an older list would be worse than a late one."""
-_COMPARE_SECONDS = 10.0
+_COMPARE_SECONDS, _FIRST_COMPARE_SECONDS = 10.0, 60.0
 _MIN_REST_SECONDS, _MAX_REST_SECONDS, _REST_FACTOR = 0.1, 3.0, 9
 
 
@@ -55,6 +57,8 @@ class FilmService:
         self._refreshing = Errand(self._tasks, self._index.refresh, _rest_after_refresh)
         self._outlining = Errand(self._tasks, self._index.outline, _rest_after_refresh)
         self._kept_by: tuple[str, ...] = ()
+        self._submitters: dict[str, str] = {}
+        """The names of other machines, by the names of the jobs that they have submitted."""
 
     async def films(self, seconds: float) -> FilmList:
         """It compares nothing. Every page asks as it opens, so without `seconds` it does not even list the jobs."""
@@ -83,7 +87,7 @@ class FilmService:
         entries = [
             entry
             for entry in self._in_films(self._entries())
-            if entry.is_gained and entry.status.shot == shot
+            if entry.is_unrecorded and entry.status.shot == shot
         ]
         if not (entries := entries or await self._follow(lambda entry: entry.status.shot == shot, seconds)):
             raise UnknownShotId(shot=shot[:64])
@@ -104,8 +108,11 @@ class FilmService:
         await self._follow(lambda entry: entry.status.shot in shots, _COMPARE_SECONDS)
 
     async def compare_film(self, film: str) -> None:
-        """Like `compare`. Only a comparison finds out which shots were cut from the job file."""
-        await self._follow(lambda entry: entry.status.film_id == film, _COMPARE_SECONDS)
+        """Like `compare`. Only a comparison finds out which shots the job file has, so the first gets more time."""
+        for seconds in (_COMPARE_SECONDS, _FIRST_COMPARE_SECONDS):
+            entries = await self._follow(lambda entry: entry.status.film_id == film, seconds)
+            if not (entries and entries[0].film.has_job_file) or self._follower.members_of(entries[0].film):
+                return
 
     def has_left_film(self, shot: str) -> bool:
         """It starts no comparison."""
@@ -156,7 +163,7 @@ class FilmService:
         """The IDs of `shots_of`. A comp that waits for a stale plate brings that along, or its update would do nothing."""
         entries = await self.shots_of(film, chosen)
         if is_preview:  # a shot without records is refused, which would count for the whole preview
-            entries = [entry for entry in entries if not entry.is_gained] or entries
+            entries = [entry for entry in entries if not entry.is_unrecorded] or entries
         return self._follower.with_awaited([entry.status.shot for entry in entries])
 
     async def _long_outline(self, film: str) -> list[ShotEntry]:
@@ -210,15 +217,16 @@ class FilmService:
         return [entry for entry in self._in_films(entries) if not self._follower.was_cut(entry)]
 
     def _in_films(self, entries: Iterable[ShotEntry]) -> list[ShotEntry]:
-        """Leave out the shots that their films have lost, and add those that their batches have gained."""
-        recorded = list(entries)
-        found = [entry for entry in recorded if not self._follower.has_left_film(entry)]
-        names = {(entry.film, entry.status.name) for entry in found}
-        for entry in recorded:
-            for name, frames in self._follower.batch_of(entry):
-                if (entry.film, name) not in names:
-                    names.add((entry.film, name))
-                    found.append(gained_entry(entry, name, frames))
+        """Leave out the shots that their films have lost, and add those that only their job files have."""
+        films: dict[FilmAddress, list[ShotEntry]] = defaultdict(list)
+        for entry in entries:
+            films[entry.film].append(entry)
+        found: list[ShotEntry] = []
+        for film, recorded in films.items():
+            rows = [entry for entry in recorded if not self._follower.has_left_film(entry)]
+            if members := unrecorded_members(self._follower.members_of(film), rows):
+                rows += unrecorded_entries(members, recorded, self._entries(), self._submitters)
+            found += rows
         return sorted(found, key=lambda entry: entry.order)
 
     def _rows(self, entries: Sequence[ShotEntry], role: WebRole | None) -> list[FilmShot]:
@@ -241,6 +249,9 @@ class FilmService:
     def _read_jobs(self) -> Sequence[JobStatus]:
         status = self._status()
         self._kept_by = other_submitters(status)
+        others = {node.node: node.name for node in status.nodes if not node.is_me}
+        theirs = (job for job in status.jobs if job.submitter_node in others and not job.hidden)
+        self._submitters = {job.name: others[job.submitter_node] for job in theirs}
         return [job for job in status.jobs if job.submitter_node in ("", status.me) or job.destination]
 
 

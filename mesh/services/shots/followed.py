@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from mesh.jobs.shots.films import FilmMembers
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.shots import ShotStatus
 
@@ -20,5 +21,5 @@ class FollowedShot:
     """As in `StatedShot`."""
     restored: tuple[tuple[int, str], ...] = ()
     """The frames whose files were restored from a backup, each with the job that had written that file."""
-    batch: tuple[tuple[str, str], ...] = ()
-    """The names of the shots that its entry now makes of its scene, each with the frames that the entry states."""
+    members: FilmMembers | None = None
+    """As in `CheckedShot`."""

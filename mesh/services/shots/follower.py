@@ -16,6 +16,7 @@ from functools import cache, partial
 import trio
 
 from mesh.config.paths import Paths
+from mesh.jobs.shots.films import FilmAddress, FilmMember, FilmMembers
 from mesh.lazy.dataclasses import dataclass
 from mesh.model.shots import ShotState, ShotStatus
 from mesh.node.errors import ServiceDown
@@ -62,6 +63,8 @@ class ShotFollower:
         self._comparisons: dict[str, KeptComparison] = {}
         self._latest: dict[str, KeptComparison] = {}
         """Unlike those, they stay until the next comparison has ended, so that a row does not flicker meanwhile."""
+        self._members: dict[str, FilmMembers] = {}
+        """By the path of the job file."""
         self._looks: dict[str, Errand] = {}
         self._to_look_at: dict[str, set[str]] = defaultdict(set)
         self._looking_since: dict[str, float] = {}
@@ -94,10 +97,10 @@ class ShotFollower:
         """Whether it had left its film before the node started, and has not been compared since. It may have returned."""
         return entry.status.shot not in self._latest and self._cut.get(entry.status.shot) == entry.film_digest
 
-    def batch_of(self, entry: ShotEntry) -> Sequence[tuple[str, str]]:
-        """As the last comparison has found it. See `FollowedShot.batch`."""
-        found = self._latest.get(entry.status.shot)
-        return found.result.batch if found and found.result else ()
+    def members_of(self, film: FilmAddress) -> Sequence[FilmMember]:
+        """The shots of its job file, as the last comparison of one of them has found them."""
+        found = self._members.get(film.path)
+        return found.shots if found else ()
 
     def had_outdated_jobs(self, entry: ShotEntry) -> bool:
         """Whether it was last found stale in spite of the jobs that it has now, as after a reverted change."""
@@ -175,6 +178,9 @@ class ShotFollower:
         now, by_shot = trio.current_time(), {result.status.shot: result for result in results}
         self._comparisons = {shot: found for shot, found in self._comparisons.items() if shot in entries}
         self._latest = {shot: found for shot, found in self._latest.items() if shot in entries}
+        files = {entry.film.path for entry in entries.values()}
+        self._members = {file: found for file, found in self._members.items() if file in files}
+        self._members |= {result.members.file: result.members for result in results if result.members}
         for entry in shots:
             result = by_shot.get(entry.status.shot)
             if result is not None and result.files is None:

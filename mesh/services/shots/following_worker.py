@@ -43,16 +43,10 @@ def follow_shots(paths: Paths, names: Sequence[str]) -> tuple[FollowedShot, ...]
                 tuple(ids[id(other.scene)] for other in _awaited(shot)),
                 shot.stated.extra_flags,
                 tuple(restored[shot.status.shot].items()),
-                _batch_of(shot),
+                shot.members,
             )
             for shot in shots
         )
-
-
-def _batch_of(shot: CheckedShot) -> tuple[tuple[str, str], ...]:
-    """The shot does not follow the other scenes of its entry, so it cannot speak for those."""
-    scenes = {path for take in shot.history.takes if take.recipe for path in take.recipe.scene_paths}
-    return tuple((spec.name, spec.frames or "") for spec in shot.stated.batch if spec.files[0] in scenes)
 
 
 def _restored_frames(shot: CheckedShot, records: Records) -> dict[int, str]:

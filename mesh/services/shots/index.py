@@ -41,8 +41,8 @@ class ShotEntry(NamedTuple):
     """The real paths of the folders of its results and of its inputs."""
     film_digest: str = ""
     """That of the save of its job file with which it was submitted."""
-    is_gained: bool = False
-    """Whether it has no records, and only a comparison has found it in a batch. The index has no such entries."""
+    is_unrecorded: bool = False
+    """Whether its job file has it, although no record puts it into that film. The index has no such entries."""
 
 
 class _Named(NamedTuple):

@@ -54,8 +54,9 @@ export function reasonText(shot) {
 /** @param {Api.ShotStatus} status */
 export function framesText({ frames }) {
   const { length } = new FrameSet(frames);
+  if (length === 0) return ""; // only a scan can tell
   if (length === 1) return `Frame ${frames}`;
-  return frames.length > 24 || length === 0 ? count(length, "frame") : `Frames ${frames}`;
+  return frames.length > 24 ? count(length, "frame") : `Frames ${frames}`;
 }
 
 /**
@@ -183,7 +184,8 @@ export function drawObstacles(shots) {
     const own = blocked.filter((shot) => shot.obstacle === obstacle);
     const verb = own.every((shot) => shownState(shot) === "unchecked") ? "checked or updated" : "updated";
     const title = `${own.length === 1 ? own[0].status.name : count(own.length, "shot")} cannot be ${verb} here`;
-    const advice = own[0].command ? "" : " Update it in Blender's panel, or submit it again with --update.";
+    const hasAdvice = own[0].command || own[0].is_watched;
+    const advice = hasAdvice ? "" : " Update it in Blender's panel, or submit it again with --update.";
     return drawNote("idle", title, `${obstacle}.${advice}`, own[0].command);
   });
 }

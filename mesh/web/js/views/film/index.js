@@ -234,6 +234,12 @@ function drawLoading(error) {
 function drawUnknown() {
   return [
     h("h1", {}, "This film is not on this machine"),
-    h("p", {}, "It was moved or deleted. ", h("a", { href: href("/film") }, "Show the other films")),
+    h("p", {}, "It was moved or deleted, or another job file has submitted all its shots since."),
+    h(
+      "p",
+      {},
+      "To bring it back, submit its job file with --update. ",
+      h("a", { href: href("/film") }, "Show the other films"),
+    ),
   ];
 }

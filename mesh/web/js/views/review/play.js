@@ -93,6 +93,9 @@ function openFilm(signal, film) {
         return [h("h1", {}, title()), error ? callout("bad", error) : empty(reels ? none : "Loading…")];
       }
       const shots = clips.map((clip) => clip.shot.shot);
+      // Such a shot has no reel, so a review movie would pass for the whole film.
+      const lacking = (loaded.shots ?? []).filter((shot) => !shot.is_checking && shot.status.versions.length === 0);
+      const isWhole = lacking.length === 0;
       const length = h("span.muted", {}, `${count(clips.length, "shot")}, ${duration(seconds)}`);
       return [
         h(
@@ -108,15 +111,28 @@ function openFilm(signal, film) {
             "div.row",
             {},
             h("a.button.all-shots", { href: href("/film", { film }) }, "All shots"),
-            movie.drawButtons(shots),
+            isWhole && movie.drawButtons(shots),
           ),
         ),
-        movie.drawFailure(shots),
+        isWhole ? movie.drawFailure(shots) : drawLacking(lacking),
         drawPlayer(),
-        movie.drawDetails(shots),
+        isWhole && movie.drawDetails(shots),
       ];
     },
   };
+}
+
+const MAX_NAMED = 3;
+
+/** @param {Api.FilmShot[]} shots */
+function drawLacking(shots) {
+  const names = shots.slice(0, MAX_NAMED).map(({ status }) => `${status.name} (${status.reason})`);
+  if (shots.length > MAX_NAMED) names.push(count(shots.length - MAX_NAMED, "more shot"));
+  const list = new Intl.ListFormat("en").format(names);
+  return callout(
+    "warn",
+    `This is not the whole film, because it lacks ${list}. Update the film to make a review movie.`,
+  );
 }
 
 /**
