@@ -18,7 +18,8 @@ from mesh.api.client.shots import compare_shots
 from mesh.api.convert import from_json, to_json
 from mesh.errors import NotMounted, OtherDrive
 from mesh.jobs.kinds.movie.wish import NoEncoder
-from mesh.jobs.planning import guarded, inspecting, movies
+from mesh.jobs.planning import guarded, inspecting, movies, shot_recipes, shot_requests, updating
+from mesh.jobs.planning.shot_recipes import shot_recipe
 from mesh.model.delivery import DeliveryState
 from mesh.services.shots import children, comparing_worker, comparisons
 from tests.week.farm import virtual_farm
@@ -373,3 +374,58 @@ def test_a_copy_of_a_project_does_not_wait_for_the_plate_of_the_original(film):
     film.folder = Path(copy)
 
     assert in_panel(film, "comp").state == "up-to-date"
+
+
+def cut_of_pressed_movie(film, movie):
+    """Return the options of a shot that reads the movie, once both are rendered. A press records no spec."""
+    film.shots["yard"] = replace(film.shots["yard"], movie=movie)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(shot_requests, "_can_be_repeated", lambda _job: False)
+        render(film, "yard")
+    options = (f"--with={movie}",)
+    succeed(film, "submit", *arguments(film, "van", *options), "--update")
+    assert shot(film, "van", *options).state == "up-to-date"
+    return options
+
+
+def test_a_cut_is_stale_while_the_shot_of_its_movie_is(film):
+    options = cut_of_pressed_movie(film, "yard.mp4")
+
+    edit(film, "yard")
+
+    found = shot(film, "van", *options)
+    assert (found.state, found.reason) == ("stale", "waits for yard") == listed_row(film, "van")
+
+
+@pytest.fixture
+def own_movie(monkeypatch):
+    """The command engine has no scenes that ask for a movie, so --movie is recorded as such a movie."""
+
+    def as_the_scenes_own(job, records):
+        recipe = shot_recipe(job, records)
+        return replace(recipe, scan=recipe.scan | {"movies": [movie.output.name for movie in job.movies]})
+
+    monkeypatch.setattr(updating, "shot_recipe", as_the_scenes_own)
+    monkeypatch.setattr(shot_recipes, "_movie_options", lambda _spec: ())
+    return "out/yard/yard.mp4"
+
+
+def test_a_cut_finds_the_shot_of_its_movie_in_a_renamed_project(film, own_movie):
+    options = cut_of_pressed_movie(film, own_movie)
+    film.move()
+    assert shot(film, "van", *options).state == "up-to-date"
+
+    edit(film, "yard")
+
+    assert shot(film, "van", *options).reason == "waits for yard"
+
+
+def test_a_cut_is_stale_while_the_movie_of_a_scene_lacks_a_retouch(film, own_movie):
+    options = cut_of_pressed_movie(film, own_movie)
+
+    film.retouch("out/yard/yard.0002.png")
+
+    assert shot(film, "van", *options).reason == "waits for yard" == listed_row(film, "van")[1]
+    assert listed_row(film, "yard") == ("stale", "yard.mp4: yard.0002.png was retouched")
+    cut_of_pressed_movie(film, own_movie)
+    assert listed_row(film, "yard")[0] == "up-to-date"

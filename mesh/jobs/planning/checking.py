@@ -376,7 +376,8 @@ def _with_members(shots: Sequence[CheckedShot], films: SubmittedFilms) -> list[C
 
 def _recorded_row(history: ShotHistory, planners: RecordedPlanners, *, may_skip_scan: bool = False) -> _Row:
     try:
-        return history, plan_recorded(planners.of(history), history, may_skip_scan=may_skip_scan)
+        planner = planners.of(history)
+        return history, planner.with_own_movies(plan_recorded(planner, history, may_skip_scan=may_skip_scan))
     except (MeshError, OSError) as error:
         return history, refusal_of(_as_mesh_error(error, history.address.place))
 

@@ -244,6 +244,19 @@ class Planner:
             submitted_as=JobId(bytes.fromhex(job)),
         )
 
+    def with_own_movies(self, job: PlannedJob) -> PlannedJob:
+        """Add the movies that its scene asks for to a shot that was planned from its records alone.
+
+        Their options are not known, so they are compared only if they may lack a retouch.
+        """
+        scene, update = job.scene, job.update
+        if update is None or scene.recorded_look is None or not scene.scanned("movies"):
+            return job
+        whole = known_movies(replace(job, frames=scene.frames, update=None), self.caller)
+        if update.is_retouched and not job.has_work:
+            return self.updater(scene.spec).update(whole)
+        return replace(job, update=replace(update, parts=tuple(whole.parts)))
+
     def _created_before(self, scene: InspectedScene) -> str:
         """The scene's job from an earlier attempt, if any. An update finds that by itself, as it finds any identical job."""
         stored = self.caller.stored

@@ -93,9 +93,21 @@ class _KeyedOutputs:
         receipt = self._records.receipts.own(path)
         if receipt is None or (recipe := self._records.recipe(receipt.job)) is None:
             return None
+        if recipe.shot and (shot := self._unscanned_shot_of(recipe)):
+            return shot
         here = reversed(self._in.get(self._key(recipe.folder), []))
         return next(
             (job for job, _, frames in here if job.name == recipe.name and receipt.frame in frames), None
+        )
+
+    def _unscanned_shot_of(self, part: JobRecipe) -> PlannedJob | None:
+        """A shot that is planned from its records does not name its movie or its package, but its update would make them."""
+        shot = self._records.recipe(part.shot)
+        if shot is None or not part.options:  # no update repeats a movie of `mesh encode`
+            return None
+        here = (job for job, _, _ in self._in.get(self._key(shot.folder), ()) if isinstance(job, PlannedJob))
+        return next(
+            (job for job in here if job.name == shot.name and job.scene.recorded_look is not None), None
         )
 
     def matching(self, pattern: str) -> dict[_Writer, str]:
