@@ -355,12 +355,12 @@ FILMS = {
         update_on_the_page(change="chair")
         update_on_the_page(change="hall", at_once=False)
         update_alone_and_on_the_page(name="yard")""",
-    "watched_film": """
-        update_by_watched_folder()
-        edit(name="hall")
     "shots_without_records": """
         share_with_a_trailer(name="yard")
         delete_a_new_shot()""",
+    "watched_film": """
+        update_by_watched_folder()
+        edit(name="hall")
         update_by_watched_folder()""",
 }
 
