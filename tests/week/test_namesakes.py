@@ -20,6 +20,7 @@ from mesh.jobs.inputs.checkouts import git
 from mesh.jobs.inputs.checkouts.working_copies import Checkout, WorkingCopies
 from mesh.jobs.planning import submitting
 from mesh.jobs.results import recipes
+from mesh.jobs.spec import options
 from mesh.jobs.spec.json_specs import spec_from_json
 from mesh.model.provenance import SourceRevision
 from tests.support.real_nodes import PATIENCE
@@ -262,6 +263,42 @@ def cameras(monkeypatch):
     monkeypatch.setattr(WithPasses, "outline", lambda *_: (scene,))
     monkeypatch.setattr(WithPasses, "batch_options", lambda *_: {})
     return "--cameras=all"
+
+
+@pytest.fixture
+def update_scenes(film, monkeypatch):
+    """It changes the file, gives it these scenes, updates all, and returns the names of their shots."""
+
+    def options_from(renderer, given):
+        return original(renderer, {key: value for key, value in given.items() if key != "scene"})
+
+    def update(scenes, output):
+        outline = [SceneContents(name, is_default=name == scenes[0], needs_camera=False) for name in scenes]
+        monkeypatch.setattr(WithPasses, "outline", lambda *_: outline)
+        film.save(FIRST, str(len(scenes)))
+        return set(shot_reports(render(film, FIRST, "--update", "--scenes=all", "--json", output=output)))
+
+    original = options.options_from
+    monkeypatch.setattr(options, "options_from", options_from)
+    monkeypatch.setattr(WithPasses, "batch_options", lambda *_: {})
+    monkeypatch.setattr(WithPasses, "scene_option", "scene")
+    return update
+
+
+@pytest.mark.parametrize(
+    ("before", "after", "output", "names"),
+    [
+        ("A", "AB", "{scene}/####.png", {"shot", "shot-B"}),
+        ("AB", "A", "{scene}/####.png", {"shot-A"}),
+        ("A", "AB", "renders/", {"shot-A", "shot-B"}),
+    ],
+)
+def test_a_batch_keeps_the_name_of_the_same_files_if_scenes_come_or_go(
+    update_scenes, before, after, output, names
+):
+    update_scenes(before, output)
+
+    assert update_scenes(after, output) == names
 
 
 def test_the_names_of_a_batch_come_from_its_file(film, cameras):

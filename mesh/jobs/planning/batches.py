@@ -240,9 +240,14 @@ class _Batch:
     ) -> tuple[JobSpec, SceneTarget]:
         """`named` has the labels in the job's name, and `labels` those of all placeholders."""
         spec, target = self._spec, choice.target
-        name = _shortened("-".join((target.name or target.file.stem, *named.values())), MAX_NAME)
+        prefix = target.name or target.file.stem
+        others = [label for axis, label in named.items() if axis != "scene"]
+        plain, with_scene = (
+            _shortened("-".join((prefix, *scene, *others)), MAX_NAME) for scene in ((), (choice.label,))
+        )
+        name, other_name = (with_scene, plain) if choice.is_named else (plain, with_scene)
 
-        varied = {"file": file_name(target.name or target.file.stem)} if len(spec.files) > 1 else {}
+        varied = {"file": file_name(prefix)} if len(spec.files) > 1 else {}
         varied |= {
             axis: label
             for axis, label in named.items()
@@ -284,7 +289,7 @@ class _Batch:
             dcp=spec.dcp and apart(spec.dcp),
             imf=spec.imf and apart(spec.imf),
         )
-        return member, replace(target, name=name, prefix=target.name or target.file.stem)
+        return member, replace(target, name=name, prefix=prefix, other_name=other_name)
 
 
 def _resolve(

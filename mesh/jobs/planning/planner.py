@@ -287,6 +287,7 @@ class Planner:
         stored = self.caller.stored
         if not (stored and stored.kind is RequestKind.UPDATE):  # that one has its name already
             scene = with_earlier_name(scene, partial(self._has_shot, updater, scene.name))
+            scene = self._named_as_with_former_scenes(scene, updater)
         if missing:
             job = updater.wait_for_drive(self._unplaced(scene), missing.mount)
             return self._after_farm_jobs(job, updater)
@@ -365,15 +366,47 @@ class Planner:
         return PlannedJob(scene, self._pattern(scene, output), (), output, self._destination(scene, output))
 
     def _has_shot(self, updater: Updater, default_name: str, scene: InspectedScene) -> bool:
-        output = self._output(scene)
-        versions = existing_versions(output) if scene.spec.new_version else []
         sample = scene.frames[:: 1 + len(scene.frames) // _SAMPLED_FRAMES]
-        for place in (*(in_version(output, version) for version in versions), output):
-            pattern = parse_output(place, scene.name, scene.spec.formats, len(scene.frames), scene.files)
+        for pattern in self._patterns_in_all_versions(scene):
             is_alternative = scene.name != default_name and pattern.stem.startswith(file_name(scene.name))
             if updater.has_scene(PlannedJob(scene, pattern, sample), finds_copies=is_alternative):
                 return True
         return False
+
+    def _patterns_in_all_versions(self, scene: InspectedScene) -> list[OutputPattern]:
+        output = self._output(scene)
+        versions = existing_versions(output) if scene.spec.new_version else []
+        return [
+            parse_output(place, scene.name, scene.spec.formats, len(scene.frames), scene.files)
+            for place in (*(in_version(output, version) for version in versions), output)
+        ]
+
+    def _named_as_with_former_scenes(self, scene: InspectedScene, updater: Updater) -> InspectedScene:
+        """A batch names a job after its scene only if the file has several. A shot keeps its name if that changes.
+
+        Otherwise it would take its own frames for those of another shot. So files that are named after the job need no
+        such care. A job file is left out too, because its shots are found by the names that its entries give.
+        """
+        name = scene.target.other_name
+        if not name or name == scene.name or scene.spec.film:
+            return scene
+        other = replace(
+            scene,
+            target=replace(scene.target, name=name),
+            wish=scene.wish and replace(scene.wish, name=name),
+            prepared=scene.prepared and replace(scene.prepared, name=name),
+            known=scene.known and replace(scene.known, name=name),
+        )
+        patterns = self._patterns_in_all_versions(other)
+        if patterns != self._patterns_in_all_versions(scene) or self._has_shot(updater, scene.name, scene):
+            return scene
+        if not self._has_shot(updater, scene.name, other):
+            return scene
+        written = (self.records.written_by(real_path(pattern.folder), name) for pattern in patterns)
+        recipes = map(self.records.recipe, {receipt.job for files in written for receipt in files.values()})
+        rendered = {recipe.options.get(scene.engine.scene_option, "") for recipe in recipes if recipe}
+        is_other_scene = scene.target.scene and rendered and rendered.isdisjoint(("", scene.target.scene))
+        return scene if is_other_scene else other
 
     def _last_version(self, scene: InspectedScene, updater: Updater, before: str = "") -> str:
         """The newest version folder that has the shot, if any. With `before`, only the folders that precede that one count."""

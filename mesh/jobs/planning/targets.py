@@ -27,6 +27,8 @@ class SceneTarget:
     """The job's name, or empty to let the engine choose it."""
     prefix: str = field(default="", compare=False)
     """The part of the name that --name replaces, if that is not all of it."""
+    other_name: str = field(default="", compare=False)
+    """The name that a batch would give it if its file had several scenes instead of one, or the reverse."""
 
 
 def scene_targets(files: Sequence[Path], scenes: Sequence[str], name: str) -> list[SceneTarget]:
