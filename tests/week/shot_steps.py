@@ -14,6 +14,7 @@ from tests.week.model import DESK
 from tests.week.shot_listing import STALE, UP_TO_DATE, listed_shots
 from tests.week.steps import Step, step
 from tests.week.studio import content_of
+from tests.week.waiting import until
 
 SHOT_STEPS: dict[str, Step] = {}
 shot_step = partial(step, steps=SHOT_STEPS)
@@ -164,3 +165,35 @@ def restore_data_folder(film: Film, shot: str, paused: bool = False) -> None:
         film.delete(path)
     film.forgotten.clear()
     update(film)
+
+
+def _can_be_mixed(film: Film) -> list[str]:
+    return [name for name in _can_be_restored(film) if film.shots[name].length > 1]
+
+
+@shot_step(1, shot=_can_be_mixed, frames=("2", "1-2"))
+def restore_after_a_trial(film: Film, shot: str, frames: str = "2") -> None:
+    """After the backup, the artist tries a change on some frames and takes it back. Those frames are no retouches."""
+    update(film, only=shot)
+    backup, before, own = film.back_up(DESK), film.files(), film.shots[shot]
+    edit(film, shot)
+    file = film.save(".trial.toml", film.job_file([replace(own, movie="", package="")]))
+    run(film, DESK, "submit", file, "--update", f"--frames={frames}")
+    jobs, mixed = settle(film), film.files()
+    film.forgotten |= {path for path in mixed if mixed[path] != before.get(path)}
+    edit(film, shot, -1)
+    film.restore_backup(DESK, backup)
+    film.version_numbers.clear()
+    film.asked.pop(shot, None)
+    until(film, lambda: len(film.client(DESK).jobs()) >= len(jobs))
+    settle(film)
+
+    code, output = submit(film, [shot], "--update")
+    require([f"it has exited with {code}"] * (code != 1), output)
+    require(["it has written files"] * (film.files() != mixed), output)
+    check_film_shots(film)
+
+    for path in sorted(film.forgotten):
+        film.delete(path)
+    film.forgotten.clear()
+    update(film, only=shot)

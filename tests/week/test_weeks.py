@@ -370,6 +370,12 @@ def test_an_update_gives_a_clean_render(farm, name):
     replay(farm, f'start(disk="shared", film=True)\n{FILMS[name]}', always_lists=False)
 
 
+def test_the_frames_of_a_job_that_a_restore_has_forgotten_are_no_retouches(farm):
+    """A shared volume would have that job's receipts."""
+    steps = 'update(only="yard")\nrestore_after_a_trial(shot="yard", frames="2")'
+    replay(farm, f'start(disk="local", film=True)\n{steps}', always_lists=False)
+
+
 DRIVES = {
     "plate_in_another_case": """
         gather_litter()

@@ -6,6 +6,7 @@ import os
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from enum import Enum, auto
+from functools import cached_property
 from itertools import islice, takewhile
 from pathlib import Path
 from typing import NamedTuple
@@ -18,6 +19,7 @@ from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.resaves import Resave
 from mesh.jobs.results.shots import is_same_scene
 from mesh.jobs.results.version_rule import earlier_fault
+from mesh.jobs.shots.facts import frames_in
 from mesh.model.changes import subjects_of
 from mesh.model.delivery import UNDER_WAY
 from mesh.model.litter import is_litter
@@ -203,8 +205,7 @@ class Comparison:
                 True,
                 why or f"{os.path.basename(path)} was restored from an earlier version",
             )
-        # A package that was changed is damaged.
-        if not why and (is_held or not (os.path.isdir(path) or self._has_missed_rerender(path, own))):
+        if not why and (is_held or self._is_retouch(frame, path, own)):
             return FileState(frame, path, State.CURRENT if is_held else State.RETOUCHED, "", own)
         file = FileState(frame, path, State.PROTECTED, receipt=own)
         if not is_held:
@@ -224,6 +225,41 @@ class Comparison:
         if self._shot is None and own.frame != frame:
             return f"{os.path.basename(path)} shows frame {own.frame}"
         return ""
+
+    def _is_retouch(self, frame: int, path: str, own: FileReceipt) -> bool:
+        """Whether the change to a current file counts as the user's work. A package that was changed is damaged."""
+        return not (
+            os.path.isdir(path)
+            or self._has_missed_rerender(path, own)
+            or self._may_be_overwritten(frame, own)
+        )
+
+    def _may_be_overwritten(self, frame: int, own: FileReceipt) -> bool:
+        """Whether a later job may have written another version of the file, without leaving a receipt here."""
+        return any(
+            self._may_write_other_version(job)
+            for job, frames in self._unplaced_jobs
+            if self._shot is not None or frame in frames
+            if self._records.clock.is_later(job.submitted_ms, own.unix_ms)
+        )
+
+    def _may_write_other_version(self, job: JobStatus) -> bool:
+        if self._records.recipe(job.job) is None:
+            return True  # it may still get one, so `why_stale` must not remember an answer
+        return bool(job.frames_delivered and self.why_stale(job.job))
+
+    @cached_property
+    def _unplaced_jobs(self) -> list[tuple[JobStatus, set[int]]]:
+        """The jobs of this name whose destinations are unknown, with their frames.
+
+        A restored data folder has lost them, or another machine has submitted them. A report of their writes may be lost too.
+        """
+        return [
+            (job, set(frames_in(job.frames)))
+            for job in self._jobs.values()
+            if job.name == self.today.name and job.frames_done
+            if not (job.destination or job.is_change_preview)
+        ]
 
     def _has_missed_rerender(self, path: str, own: FileReceipt) -> bool:
         kept = takewhile(lambda receipt: not receipt.digest, self._records.receipts.own_history(path))
