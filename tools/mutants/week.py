@@ -45,7 +45,7 @@ MUTANTS = (
     Mutant(
         "test-frame-replaces-the-movie",
         "jobs/inputs/job_files/specs",
-        "if spec.movie is None or not (spec.overwrite or spec.update):",
+        "if spec.movie is None or not _may_clash(spec, spec.movie, replaced):",
         "if True:",
         f"{_WEEK} trial_frame",
     ),

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
+import glob
 import os
+import re
 from collections.abc import Callable, Iterable, Sequence
 from contextlib import suppress
 from dataclasses import replace
@@ -86,7 +88,7 @@ def entry_spec(
         spec = replace(spec, output=os.path.join(entry.folder, DEFAULT_FOLDER))
     if (
         spec.has_package
-        and (spec.overwrite or spec.update)
+        and _may_clash(spec, spec.dcp or spec.imf, replaced)
         and replaced & {"frames", "output"}
         and not replaced & {"dcp", "imf"}
     ):
@@ -114,9 +116,20 @@ def _film_place(entry: JobEntry, replaced: set[str]) -> FilmPlace | None:
     return replace(entry.film, has_own_frames=False, shot_frames=stated)
 
 
+def _may_clash(spec: JobSpec, result: str | None, replaced: set[str]) -> bool:
+    """Whether the request could replace the real movie or package, or is a test that would be refused because it exists."""
+    if spec.overwrite or spec.update:
+        return True
+    if not (result and replaced >= {"frames", "output"}):
+        return False
+    # A batch fills in the placeholders, or adds to the name as a scene with several views does.
+    stem, extension = os.path.splitext(glob.escape(os.path.normpath(result)))
+    return any(glob.iglob(re.sub(r"\{\w+\}", "*", f"{stem}*{extension}")))
+
+
 def _sparing_the_movie(spec: JobSpec, replaced: set[str], note: Callable[[str], None]) -> JobSpec:
     """A test of some frames, or into another folder, must not replace the movie of the real render."""
-    if spec.movie is None or not (spec.overwrite or spec.update):
+    if spec.movie is None or not _may_clash(spec, spec.movie, replaced):
         return spec
     if "frames" in replaced:
         note(
