@@ -376,3 +376,25 @@ def test_a_shot_that_is_up_to_date_reports_the_black_frames_of_its_own_version()
     assert (row.state, row.reason) == (ShotState.UP_TO_DATE, black.message)
 
     assert status_of(shot.submit("b", 2, "1-4").history(), found(UpdateAction.NONE)).reason == ""
+
+
+def _with_request(shot: Shot, job: str, **changes) -> None:
+    take = shot.takes[job]
+    request = replace(take.request, **changes)
+    shot.takes[job] = replace(take, endings=request.endings, recipe=replace(take.recipe, request=request))
+
+
+def test_a_chosen_job_stands_for_the_shot_until_another_is_submitted_or_takes_its_files():
+    shot = Shot().submit("a", 1, "1-2").submit("b", 2, "1-2", writes="").write("b", "1-2", ".jpg")
+    _with_request(shot, "b", endings=(".jpg", ".png"))
+    _with_request(shot, "a", chosen_ms=shot.now_ms + 1)
+    assert (shot.history().newest_job.id, shot.history().lacking()) == ("a", ())
+    assert shot.claim("b", "1-2").write("b", "1-2").history().newest_job.id == "b"
+    _with_request(shot, "a", chosen_ms=shot.now_ms + 1)
+    assert shot.submit("c", 3, "1-2", RUNNING).history().newest_job.id == "c"
+
+
+def test_the_views_of_an_earlier_version_do_not_hold_the_frames_of_one_without_views():
+    shot = Shot().submit("a", 1, "1", writes="").write("a", "1", "_l.png").write("a", "1", "_r.png")
+    _with_request(shot, "a", endings=("_l.png", "_r.png"))
+    assert shot.submit("b", 2, "1").history().lacking() == ()

@@ -193,6 +193,7 @@ def running_farm(root: Path, kind: type[Farm] = Farm) -> Iterator[Farm]:
             f'[web]\nlisten = "{free_port()}"\nallow = ["commands"]\n'
             f'[engines.command.paint]\nrun = {json.dumps(run)}\noutput = ".png"\n'
             f'[engines.command.paint-or-hang]\nrun = {json.dumps([*run, "hang"])}\noutput = ".png"\n'
+            f'[engines.command.paint-draft]\nrun = {json.dumps(run)}\noutput = ".jpg"\n'
             f'[[paths]]\nname = "shared"\nlinux = "{shared}"\nmacos = "{shared}"\n'
             f'[[paths]]\nname = "direct"\nlinux = "{root / "direct"}"\nmacos = "{root / "direct"}"\nwrite = true\n'
         )

@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+import shutil
 from collections.abc import Sequence
+from dataclasses import replace
 from functools import partial
+from io import BytesIO
+from pathlib import Path
+from zipfile import ZipFile
 
 from mesh.model.status import ENDED, JobStatus
+from tests.support.web_requests import WebUser
 from tests.week.film import Film, Shot
 from tests.week.film_rules import settle
 from tests.week.film_shot_rules import check_film_shots
 from tests.week.film_steps import PLATES, edit, require, run, submit, update
-from tests.week.model import DESK
-from tests.week.shot_listing import STALE, UP_TO_DATE, listed_shots
+from tests.week.model import DESK, Stamp
+from tests.week.shot_listing import STALE, UP_TO_DATE, frames_of, listed_shots
 from tests.week.steps import Step, step
 from tests.week.studio import content_of
 from tests.week.waiting import until
@@ -97,6 +103,71 @@ def collect_shot(film: Film, shot: str) -> None:
         is_clean = all(film.is_clean(asked, stamp.frame, stamp, files) for stamp in stamps)
         require([f"the shot is up to date, but it has written {stamps}"] * bool(code or not is_clean), output)
     require(["it has changed the shot's own files"] * (film.files() != files), output)
+
+
+def readers_agree(film: Film, shot: str, compared: tuple[Stamp, ...]) -> list[str]:
+    """After an update has found a shot up to date, each reader gives the frames that it has compared, and no others."""
+    place, folder = f"{film.folder}/out/{shot}/", film.folder / ".read"
+    (row,) = (row for row in listed_shots(film) if row["destination"].startswith(place))
+    run(film, DESK, "collect", shot, "-o", folder)
+    run(film, DESK, "encode", shot, "-o", folder / "cut.mp4", "--fps", 24)
+    found = {
+        "the copy": tuple(content_of(file.read_bytes()) for file in sorted(folder.glob(f"{shot}.*"))),
+        "the movie": next((content_of(file.read_bytes()) for file in folder.glob("*.mp4")), ()),
+        "the zip": (),
+    }
+    shutil.rmtree(folder, ignore_errors=True)
+    answer = WebUser.of(film.client(DESK), "viewer").get(f"/v1/shots/{row['shot']}/frames.zip")
+    if answer.status == 200:
+        with ZipFile(BytesIO(answer.body)) as archive:
+            found["the zip"] = tuple(content_of(archive.read(name)) for name in archive.namelist())
+    wrong = [
+        f"{reader} has {stamps}, not {compared}" for reader, stamps in found.items() if stamps != compared
+    ]
+    is_lacking = row["lacking"] or frames_of(row["frames"]) != {stamp.frame for stamp in compared}
+    return [*wrong, f"its row is {row}"] if is_lacking else wrong
+
+
+def page_agrees(film: Film, file: Path, shot: str) -> list[str]:
+    """The Film view has the row of `mesh shots`, and so shows the same version. The job file has only this shot."""
+    (own,) = listed_shots(film, file)
+    rows = WebUser.of(film.client(DESK), "viewer").get(f"/v1/films/{own['film_id']}?wait=600").json["shots"]
+    shown = [
+        (row["status"]["state"], row["status"]["version"]) for row in rows if row["status"]["name"] == shot
+    ]
+    return [f"the page has {rows}, but `mesh shots` has {own}"] * (shown != [(own["state"], own["version"])])
+
+
+def draft_file(film: Film, shot: str) -> str:
+    """A job file that renders the shot into its own folder, but with another file extension."""
+    text = film.job_file([replace(film.shots[shot], movie="", package="")])
+    return text.replace('"paint"', '"paint-draft"').replace("####.png", "####.jpg")
+
+
+def _can_be_drafted(film: Film) -> list[str]:
+    """Without a namesake, which is left by a move or submitted by a colleague, a name means this shot."""
+    is_alone = not (film.foreign or film.folder.name.endswith("-moved"))
+    return [name for name in _own_shots(film) if name != "van" and is_alone and _is_at_rest(film)]
+
+
+@shot_step(2, shot=_can_be_drafted, flag=("--update", "--overwrite", "--frames=1"), removed=(False, True))
+def draft_in_other_format(film: Film, shot: str, flag: str = "--update", removed: bool = False) -> None:
+    """A draft writes other file names into the shot's folder. The next update has no frame to render, but takes the shot back."""
+    update(film, only=shot)
+    own, files = film.shots[shot], film.files()
+    edit(film, shot)
+    code, output = run(film, DESK, "submit", film.save(".draft.toml", draft_file(film, shot)), flag)
+    require(["the draft has failed"] * code, output)
+    edit(film, shot, -1)
+    drafts = sorted(film.folder.glob(f"out/{shot}/*.jpg"))
+    for path in drafts * removed:
+        path.unlink()
+    code, output = submit(film, [shot], "--update")
+    compared = tuple(files[own.path(frame)] for frame in own.frames)
+    require(["the update has failed"] * code + readers_agree(film, shot, compared), output)
+    require(() if film.drive else page_agrees(film, film.folder / ".some.toml", shot), output)
+    for path in drafts:  # the model has one format
+        path.unlink(missing_ok=True)
 
 
 @shot_step(1)

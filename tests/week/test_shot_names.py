@@ -22,6 +22,8 @@ from tests.week.film import Film
 from tests.week.film_rules import settle
 from tests.week.film_steps import edit, run, submit
 from tests.week.model import DESK
+from tests.week.shot_listing import nothing_has_changed, records
+from tests.week.shot_steps import draft_file, page_agrees, readers_agree
 from tests.week.studio import content_of
 from tests.week.waiting import rows, send, succeed, until
 
@@ -298,6 +300,56 @@ def test_a_film_does_not_take_a_restored_file_for_a_retouch(film):
     whole = delivered(film, "van") + delivered(film)
     frame.write_bytes(old)
     assert encode(film, job_file(film))[::2] == (1, whole)
+
+
+def draft(film, *flags):
+    """It has another scene and other file names, in the shot's folder. The scene and the job file are then reverted."""
+    edit(film, "hall")
+    succeed(film, "submit", film.save("film.toml", draft_file(film, "hall")), *flags)
+    film.save("film.toml", film.job_file([film.shots["hall"]]))
+    if "--paused" not in flags:
+        settle(film)
+    edit(film, "hall", -1)
+
+
+@pytest.mark.parametrize(
+    "flags", [("--update",), ("--frames=3",), ("--deliver", "--paused"), ("--detach",)], ids=" ".join
+)
+def test_an_update_takes_the_shot_back_from_a_draft_with_other_file_names(film, flags):
+    file = film.save("film.toml", film.job_file([film.shots["hall"]]))
+    succeed(film, "submit", file, "--update")
+    whole = delivered(film)
+    draft(film, *flags)
+    succeed(film, "submit", file, "--update")
+    assert readers_agree(film, "hall", whole) + page_agrees(film, file, "hall") == []
+    assert encode(film, file)[::2] == (0, whole)
+    before = records(film)
+    succeed(film, "submit", file, "--update")
+    assert list(nothing_has_changed(before, records(film))) == []
+
+
+def test_each_update_chooses_among_the_formats_of_a_shot_also_after_its_jobs_have_left(film):
+    file = film.save("film.toml", film.job_file([film.shots["hall"]]))
+    draft(film)
+    drafted = tuple(content_of(frame.read_bytes()) for frame in sorted(film.folder.glob("out/hall/*.jpg")))
+    succeed(film, "submit", file, "--update")
+    final = delivered(film)
+    succeed(film, "delete", *(job.job for job in settle(film) if job.name == "hall"))
+    assert readers_agree(film, "hall", final) == []
+    draft(film, "--update")
+    assert readers_agree(film, "hall", drafted) == []
+    (row,) = json.loads(succeed(film, "shots", file, "--json"))
+    assert (row["state"], row["version"], row["lacking"]) == ("up-to-date", 2, "")
+    succeed(film, "submit", file, "--update", "--frames=1")
+    assert readers_agree(film, "hall", final) == []
+
+
+def test_a_test_of_a_job_file_is_not_refused_because_of_the_real_movie(film):
+    file = film.save("film.toml", film.job_file([film.shots["yard"]]))
+    succeed(film, "submit", file)
+    before = film.files()
+    output = succeed(film, "submit", file, "--frames", "1", "-o", film.folder / "test")
+    assert ("yard.mp4 is left as it is" in output, film.files()) == (True, before), output
 
 
 def test_a_film_with_version_folders_is_not_mixed_up_with_a_later_test_outside_them(film):

@@ -351,6 +351,9 @@ FILMS = {
         expire_jobs()
         lose_frames(shot="hall", frames=(2,))
         collect_shot(shot="hall")""",
+    "draft_in_other_format": """
+        update()
+        draft_in_other_format(shot="yard", removed=True)""",
     "updates_on_the_page": """
         update_on_the_page(change="chair")
         update_on_the_page(change="hall", at_once=False)

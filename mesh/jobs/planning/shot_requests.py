@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import secrets
+import time
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from dataclasses import replace
@@ -148,14 +149,61 @@ def _recorded_fields(job: PlannedJob) -> dict[str, Json]:
 
 
 def record_request(job: PlannedJob, update: ShotUpdate, records: Records) -> None:
-    """An update that renders nothing may still have shortened the shot, or moved it within its job file."""
+    """An update that renders nothing may still have shortened the shot, moved it within its job file, or taken it back."""
     if not update.alike:
         return
     request = shot_request(job)
-    is_changed = any(recipe and recipe.request != request for recipe in map(records.recipe, update.alike))
+    is_changed = any(
+        recipe and recipe.request != _keeping_choice(request, recipe)
+        for recipe in map(records.recipe, update.alike)
+    )
     if is_changed and request.is_whole and not update.other_entries:
-        records.set_request(_jobs_of_cut_frames(job, update, records), request, None)
-    records.set_request(update.alike, request, _tag_of(update.alike, records))
+        _set_request(_jobs_of_cut_frames(job, update, records), request, None, records)
+    _set_request(update.alike, request, _tag_of(update.alike, records), records)
+    if not job.frames:  # a new job is the newest anyway
+        _record_choice(job, update, records)
+
+
+def _keeping_choice(request: ShotRequest, recipe: JobRecipe | None) -> ShotRequest:
+    return replace(request, chosen_ms=recipe.request.chosen_ms) if recipe and recipe.request else request
+
+
+def _set_request(jobs: Iterable[str], request: ShotRequest, tag: VersionTag | None, records: Records) -> None:
+    for job in jobs:
+        records.set_request([job], _keeping_choice(request, records.recipe(job)), tag)
+
+
+def _record_choice(job: PlannedJob, update: ShotUpdate, records: Records) -> None:
+    history = history_of_planned(job, loader := ShotLoader(records, ()))
+    known = {take.id for take in history.takes}
+    if not known.issuperset(update.adopted):
+        shots = loader.with_recipes(job.name, known.union(update.adopted))
+        history = next((shot for shot in shots if shot.address == history.address), history)
+    if not _is_displaced(update, history.takes, history):
+        return
+    now_ms = time.time_ns() // 1_000_000
+    for take in history.takes:
+        if take.request and take.id in update.alike:
+            records.set_request([take.id], replace(take.request, chosen_ms=now_ms), None)
+
+
+def _is_displaced(update: ShotUpdate, takes: Sequence[Take], history: ShotHistory) -> bool:
+    """Whether one of the `takes` with other files comes after the jobs that the update has found current."""
+
+    def kind_of(take: Take) -> tuple[object, ...]:
+        return history.version_of(take.id), take.folder, take.endings
+
+    def is_other_entry(take: Take) -> bool:
+        """The entries of one job file would otherwise displace each other at every update."""
+        is_stated = take.request is not None and take.request.film is not None and take.request.is_whole
+        return is_stated and set(take.asked_frames).issubset(update.other_entries)
+
+    places = [at for at, take in enumerate(takes) if take.id in update.alike]
+    return bool(places) and any(
+        kind_of(take) != kind_of(takes[places[-1]])
+        for take in takes[places[-1] + 1 :]
+        if not (take.is_request or is_other_entry(take))
+    )
 
 
 def _jobs_of_cut_frames(job: PlannedJob, update: ShotUpdate, records: Records) -> list[str]:
@@ -213,8 +261,10 @@ def history_of_planned(job: PlannedJob, loader: ShotLoader) -> ShotHistory:
 
 
 def history_as_compared(history: ShotHistory, job: PlannedJob) -> ShotHistory:
-    """The shot in the version folder that the update has compared, which need not be that of the newest job."""
+    """The shot with the files that the update has compared. The newest job may have another format or version folder."""
     assert job.update is not None
+    if not (job.frames or job.update.continued) and _is_displaced(job.update, history.standing, history):
+        return history.with_newest(job.update.alike)
     folder, folders = job.update.recipe.folder, {take.folder for take in history.standing}
     if folder not in folders and version_numbers(Path(folder)):  # it is stale, so the plan has the next one
         folder = max(folders, key=lambda other: version_numbers(Path(other)), default="")

@@ -39,7 +39,7 @@ from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.resaves import Resaves
 from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.submission import known_builds
-from mesh.model.delivery import UNDER_WAY
+from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.frames import format_frames
 from mesh.model.status import JobState, JobStatus
 from mesh.model.verdict import Verdict
@@ -196,10 +196,21 @@ class Updater:
             encodes_files=work.encodes_files,
             replaces_part=work.replaces_part,
             is_waiting=self._is_waiting(job),
-            adopted=tuple(work.own),
+            adopted=tuple(dict.fromkeys((*work.own, *self._undelivered_jobs(work)))),
             alike=tuple(dict.fromkeys((*work.holders, *providers))),
             resaved=tuple(dict.fromkeys(resaved)),
         )
+
+    def _undelivered_jobs(self, work: ShotWork) -> Iterator[str]:
+        """The shot's jobs whose frames stay on the farm. No claim or receipt leads to them, but its name may stand for one."""
+        today = work.shot.today
+        for job in self.jobs.by_id.values():
+            if job.name != today.name or job.delivery is not DeliveryState.NONE:
+                continue
+            recipe = self._records.recipe(job.job)
+            is_here = recipe is not None and recipe.folder == today.folder
+            if is_here and not self._namesakes.is_other_scene(work.job, today, job.job):
+                yield job.job
 
     def _doubted_jobs(self, work: ShotWork) -> set[str]:
         receipts = (file.receipt for file in work.kept() if file.protection is Protection.UNRECORDED)

@@ -35,6 +35,9 @@ class ShotRequest:
     origin: str = ""
     readable: str = ""
     """These two are as in `Caller`. A watched scene stays somebody else's when it is read again."""
+    chosen_ms: int = 0
+    """When an update last found the job's files current although a later job stood for the shot, such as a draft in another
+    format. The job writes nothing then, so no claim or receipt shows that it has the shot again."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Hashable, Iterable, Iterator, Mapping, Sequence
+from collections.abc import Collection, Hashable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import NamedTuple
 
@@ -133,6 +133,10 @@ class ShotHistory:
         has_jobs = any(take.folder == folder and not take.is_request for take in self.standing)
         return history_of(self._records, folder) if has_jobs and newest and newest.folder != folder else self
 
+    def with_newest(self, jobs: Collection[str]) -> ShotHistory:
+        """The shot as it will be once an update has chosen these jobs."""
+        return history_of(self._records, last_jobs=jobs)
+
     def with_frames(self, frames: tuple[int, ...]) -> ShotHistory:
         """The shot with the frames that a comparison has found in its scene, although nobody has submitted those yet."""
         return self if frames in ((), self.frames) else replace(self, frames=frames, has_stated_frames=True)
@@ -217,11 +221,13 @@ class _NameOwners:
                 yield frame
 
 
-def history_of(records: ShotRecords, last_folder: str = "") -> ShotHistory:
-    """The jobs in `last_folder` count as newer than those in the other folders."""
+def history_of(records: ShotRecords, last_folder: str = "", last_jobs: Collection[str] = ()) -> ShotHistory:
+    """The jobs in `last_folder`, or the `last_jobs`, count as newer than the others."""
     takes = _in_order(records)
     if last_folder:
         takes = tuple(sorted(takes, key=lambda take: take.is_request or take.folder == last_folder))
+    if last_jobs:
+        takes = tuple(sorted(takes, key=lambda take: take.is_request or take.id in last_jobs))
     files = _files_by_frame(records, takes)
     holding = {file.job for file in records.files}
     owners = _NameOwners(records.claims)
@@ -301,7 +307,27 @@ def _in_order(records: ShotRecords) -> tuple[Take, ...]:
         ranked = sorted((takes[at] for at in places), key=lambda take: ranks[take.folder, take.id])
         for at, take in zip(places, ranked, strict=True):
             takes[at] = take
-    return tuple(takes)
+    return _with_choices(takes, times, records)
+
+
+def _with_choices(
+    takes: Sequence[Take], times: Mapping[str, tuple[float, int]], records: ShotRecords
+) -> tuple[Take, ...]:
+    """A job that an update has chosen passes the takes that came before that update."""
+    order_of, ordered, times = records.clock.order_of, list(takes), dict(times)
+    chosen = {
+        take.id: order_of(take.request.chosen_ms) for take in takes if take.request and take.request.chosen_ms
+    }
+    for file in records.files:
+        if file.replaced in chosen and file.job in times:  # its job may have taken the shot back since
+            times[file.job] = max(times[file.job], order_of(file.unix_ms))
+    for take in sorted((take for take in takes if take.id in chosen), key=lambda take: chosen[take.id]):
+        at = ordered.index(take)
+        del ordered[at]
+        while at < len(ordered) and times[ordered[at].id] <= chosen[take.id]:
+            at += 1
+        ordered.insert(at, take)
+    return tuple(ordered)
 
 
 # --- versions ---------------------------------------------------------------------------------------------
@@ -390,11 +416,15 @@ def _files_by_frame(records: ShotRecords, takes: Sequence[Take]) -> dict[str, di
 
     That is its oldest, because a new PNG beside an old EXR is no new frame. Formats that are no longer written do not count.
     """
-    endings = {take.folder: tuple(map(name_key, take.endings)) for take in takes if take.endings}
+    written_as = {take.id: tuple(map(name_key, take.endings)) for take in takes}
+    endings = {take.folder: written_as[take.id] for take in takes if take.endings}
     found: dict[str, dict[int, WrittenFile]] = defaultdict(dict)
 
     def precedence(file: WrittenFile) -> tuple[bool, tuple[float, int], str]:
-        is_former_format = not file.name.endswith(endings.get(file.folder, ""))
+        today = endings.get(file.folder, ("",))
+        # A view's `_L.png` is a former format too, although it ends in today's `.png`.
+        own = max(filter(file.name.endswith, written_as.get(file.job, ())), key=len, default="")
+        is_former_format = own not in today if own else not file.name.endswith(today)
         return is_former_format, records.clock.order_of(file.unix_ms), file.name
 
     for file in records.files:
