@@ -549,6 +549,24 @@ def test_who_has_no_blender_that_opens_the_file_is_told_of_one_that_does(
         plans.plan(Wish(tmp_path / "shot.blend", Options()))
 
 
+@pytest.mark.parametrize("here", [(), ("3.4.1",)])
+def test_a_configured_blender_that_does_not_exist_is_named(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, here: tuple[str, ...]
+) -> None:
+    monkeypatch.setattr(plans, "find", lambda _: tuple(map(Build, here)))
+    (tmp_path / "shot.blend").write_bytes(b"BLENDER-v405REND")
+    program = tmp_path / "blender"
+    settings = {"programs": [str(program)]}
+
+    (problem,) = (text for text in Blender().problems(settings) if str(program) in text)
+    with pytest.raises((plans.NoBlenderHere, plans.OlderBlenderHere)) as error:
+        plans.plan(Wish(tmp_path / "shot.blend", Options(), settings=settings))
+
+    assert problem in str(error.value) and "engines install" not in str(error.value)
+    program.touch()
+    assert problem not in Blender().problems(settings)
+
+
 @pytest.mark.parametrize("version", [(4, 5), (4, 2), (2, 80)])
 def test_a_file_is_looked_through_by_the_nearest_version_that_cuts_it(
     looked: Callable[..., Plan[Options]], monkeypatch: pytest.MonkeyPatch, version: tuple[int, int]

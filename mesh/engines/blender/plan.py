@@ -18,7 +18,7 @@ from typing import Any
 from mesh.config.volumes import foreign_prefixes
 from mesh.engines.blender.addons.planning import PlannedAddons, plan_addons
 from mesh.engines.blender.baking.planning import plan_baking, plan_rendering
-from mesh.engines.blender.builds import BuildLocation, find, probed
+from mesh.engines.blender.builds import BuildLocation, find, missing_programs, probed
 from mesh.engines.blender.cards import piece_side
 from mesh.engines.blender.carried_state import plan_carried_state
 from mesh.engines.blender.colors import color_config
@@ -278,7 +278,9 @@ def _set_up(
 def _build_for(scene: Path, wish: Wish[Options]) -> Build:
     """Choose the local Blender that inspects the file. Raises NoBlenderHere, OlderBlenderHere."""
     builds, version = find(wish.settings) if wish.builds is None else wish.builds, saved_by(scene)
-    hint = how_to_get(Options(saved_by=version), "on this machine")
+    hint = " ".join(missing_programs(wish.settings)) or how_to_get(
+        Options(saved_by=version), "on this machine"
+    )
     if not builds:
         if broken := next((found for found in probed(wish.settings) if found.problem), None):
             raise BlenderDoesNotStart(file=scene.name, program=broken.program, problem=broken.problem)
