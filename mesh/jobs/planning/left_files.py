@@ -79,7 +79,7 @@ def outdated_notes(work: ShotWork, named: Collection[str]) -> Iterator[LeftNote]
 
 def rendered_on(work: ShotWork, mesh: MeshStatus | None) -> tuple[str, ...]:
     """See `ShotUpdate.rendered_on`."""
-    protected = [file for file in work.kept() if file.state is State.PROTECTED]
+    protected = [file for file in work.kept() if file.state is State.PROTECTED] or work.others_version
     if work.has_own_frames or not protected:
         return ()
     if all(file.foreign for file in protected):
@@ -218,14 +218,17 @@ def unwritten_files(work: ShotWork, loader: ShotLoader) -> tuple[FileState, ...]
 def unwritten_notes(job: PlannedJob, update: ShotUpdate) -> Iterator[LeftNote]:
     unwritten = [file for file in update.unwritten if file.frame not in update.other_entries]
     stale, origin = [file for file in unwritten if file.reason], f"from an earlier version of {job.name}"
-    frames = {file.frame for file in stale}
+    frames, job_file = (
+        {file.frame for file in stale},
+        os.path.basename(job.spec.film.file) if job.spec.film else "",
+    )
     not_asked_for = set() if states_whole_shot(job.scene) else frames.difference(job.scene.frames)
     if not_asked_for:
         yield LeftNote(other_frames_note(not_asked_for, origin))
     if files := [file for file in stale if file.frame not in not_asked_for]:
-        yield LeftNote(unwritten_note(files, origin))
+        yield LeftNote(unwritten_note(files, origin, job_file))
     if files := [file for file in unwritten if not file.reason]:
-        yield LeftNote(unwritten_note(files, "from an earlier request"))
+        yield LeftNote(unwritten_note(files, "from an earlier request", job_file))
 
 
 def _old_movie_notes(work: ShotWork, records: Records) -> Iterator[str]:
@@ -262,11 +265,17 @@ def other_frames_note(frames: Collection[int], origin: str) -> str:
     return proposing("other-frames", note, frames=named)
 
 
-def unwritten_note(files: Sequence[FileState], origin: str) -> str:
+def unwritten_note(files: Sequence[FileState], origin: str, job_file: str = "") -> str:
+    """A shot's records name only the job file that has submitted it last, so they cannot tell whether another needs the files."""
+    advice = "This request does not write {them}, so remove {them} if you no longer need {them}"
+    if job_file:
+        advice = (
+            "{job_file} does not ask for {them}, but another job file may. Remove {them} only if none does"
+        )
     frames = "" if files[_NAMED_FILES:] else f" ({frames_in_words({file.frame for file in files})})"
     note = marked(
-        "--update keeps {files}{frames} {origin}. This request does not write {them}, so remove {them} "
-        "if you no longer need {them}",
+        "--update keeps {files}{frames} {origin}. " + advice,
+        job_file=job_file,
         files=file_names(files),
         frames=frames,
         origin=origin,
