@@ -211,6 +211,15 @@ def test_a_watched_film_is_left_to_its_watcher_and_only_if_it_asks_for_an_update
     settle(film)
     assert states(film) == [("hall", "1-2", "up-to-date")]
 
+    client = film.client(DESK)
+    own = client.films().films[0].film
+    change(film, "chair")
+    (hall,) = client.film(own).shots
+    assert (hall.status.state, hall.update) == ("stale", None)  # the watcher has done what it was asked
+    film.save("job.toml", (film.folder / "job.toml").read_text() + '[[job]]\nfile = "absent.txt"\n')
+    (hall,) = client.film(own).shots
+    assert "its watcher has not submitted that save" in hall.obstacle
+
 
 def test_a_job_file_that_changes_after_its_digest_was_checked_is_not_followed(film, monkeypatch):
     file = update(film, "hall")

@@ -380,6 +380,23 @@ def test_a_shot_whose_only_job_was_deleted_keeps_its_row(film, name):
     assert (found, downloaded(film, own)[0]) == ([("hall", "up-to-date"), (name, "stale")], True)
 
 
+def test_a_shorter_cut_does_not_call_the_frames_of_another_job_file_spare(film):
+    entry = update(film, "hall").read_text()
+    output = succeed(film, "submit", film.save("trailer.toml", entry.replace('"1-2"', '"1"')), "--update")
+    assert "trailer.toml does not ask for it, but another job file may" in " ".join(output.split())
+
+
+def test_a_film_says_that_its_job_file_is_gone(film):
+    file = update(film, "hall")
+    client, own = film.client(DESK), film_id(film)
+    before = client.film(own)
+    file.rename(file.with_name("renamed.toml"))
+    after = client.film(own)
+    assert (before.film.is_gone, after.film.is_gone, client.films().films[0].is_gone) == (False, True, True)
+    file.with_name("renamed.toml").rename(file)
+    assert not client.film(own).film.is_gone
+
+
 def test_a_shot_with_several_entries_has_one_row(film):
     entry = film.job_file([film.shots["hall"]])
     file = film.save("film.toml", entry.replace('"1-2"', '"1"') + entry.replace('"1-2"', '"2"'))

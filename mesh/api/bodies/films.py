@@ -57,6 +57,8 @@ class FilmSummary:
     shots: int
     submitted_ms: int
     """When one of its shots was last submitted."""
+    is_gone: bool = False
+    """Whether the last comparison has found its job file renamed, moved or deleted. Its shots then have their recorded options."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -87,7 +89,7 @@ class FilmShot:
 class FilmStatus:
     film: FilmSummary
     revision: str
-    """It changes when `shots` do."""
+    """It changes when `film` or `shots` do."""
     shots: tuple[FilmShot, ...] | None
     """In the film's order. It is null if the request has named this `revision`."""
 

@@ -132,7 +132,8 @@ class SubmittedFilms:
         lenders = list(filter(is_watched, shots)) if self.is_watched(file) else shots
         planner = self._planners.of(lenders[0]) if lenders else None
         listed = (self._members_of_entry(entry, index, planner) for index, entry in enumerate(entries))
-        return FilmMembers(file, tuple(chain.from_iterable(listed)))
+        is_gone = not (entries or os.path.lexists(file) or self._planner.drives.missing_input(Path(file)))
+        return FilmMembers(file, tuple(chain.from_iterable(listed)), is_gone)
 
     def _members_of_entry(self, entry: JobEntry, index: int, planner: Planner | None) -> list[FilmMember]:
         name = next(iter(entry.texts("name") or (Path(file).stem for file in entry.texts("file"))), "")

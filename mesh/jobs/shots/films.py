@@ -60,6 +60,8 @@ class FilmMembers:
     file: str
     shots: tuple[FilmMember, ...]
     """It is empty unless the job file is as it was submitted."""
+    is_gone: bool = False
+    """Whether the file is absent although its drive is there."""
 
 
 def film_address(history: ShotHistory, place: FilmPlace | None) -> FilmAddress:

@@ -23,6 +23,10 @@ _CHANGED_FILM = (
     "{name} has changed since its last update. A job file can name any file or program, so the page uses it only "
     "after you have submitted it. That renders only what is stale"
 )
+_CHANGED_WATCHED_FILM = (
+    "{name} has changed, and its watcher has not submitted that save yet. If that takes long, the overview shows "
+    "what the watcher is waiting for"
+)
 
 
 def film_row(
@@ -52,8 +56,8 @@ def film_row(
 
 
 def _obstacle(entry: ShotEntry, compared: FollowedShot | None) -> str:
-    if compared and compared.has_changed_film and not entry.is_watched:
-        return _CHANGED_FILM.format(name=entry.film.name)
+    if compared and compared.has_changed_film:
+        return (_CHANGED_WATCHED_FILM if entry.is_watched else _CHANGED_FILM).format(name=entry.film.name)
     if compared and compared.extra_flags:
         return why_extra_flags(compared.extra_flags, entry.film.name)
     return entry.obstacle
@@ -93,7 +97,8 @@ def _is_news(update: ShotUpdateStatus, entry: ShotEntry, status: ShotStatus, now
         case UpdateStage.SUBMITTING:
             return status.state is not ShotState.UP_TO_DATE
         case UpdateStage.WATCHER:
-            return status.state is ShotState.STALE and now_ms < update.unix_ms + _WATCHER_MS
+            is_awaited = entry.submitted_ms < update.unix_ms and now_ms < update.unix_ms + _WATCHER_MS
+            return status.state is ShotState.STALE and is_awaited
         case UpdateStage.REFUSED:
             return status.state is not ShotState.UP_TO_DATE and entry.submitted_ms < update.unix_ms
     return False

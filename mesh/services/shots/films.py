@@ -68,7 +68,7 @@ class FilmService:
         films: dict[str, list[ShotEntry]] = defaultdict(list)
         for entry in self._shown(self._entries()):
             films[entry.status.film_id].append(entry)
-        summaries = sorted(map(_summary, films.values()), key=lambda film: -film.submitted_ms)
+        summaries = sorted(map(self._summary, films.values()), key=lambda film: -film.submitted_ms)
         return FilmList(tuple(summaries), self._kept_by)
 
     async def film(self, film: str, known: str, seconds: float, role: WebRole | None) -> FilmStatus:
@@ -79,8 +79,9 @@ class FilmService:
         rows = tuple(row for row in self._rows(entries, role) if row.status.film_id == film)
         if not rows:
             raise UnknownFilm(film=film[:64])
-        revision = f"{hash(rows) % 2**64:016x}"
-        return FilmStatus(_summary(entries), revision, None if revision == known else rows)
+        summary = self._summary(entries)
+        revision = f"{hash((summary, rows)) % 2**64:016x}"
+        return FilmStatus(summary, revision, None if revision == known else rows)
 
     async def shot(self, shot: str, seconds: float, role: WebRole | None) -> ShotDetail:
         """Raises UnknownShotId."""
@@ -93,10 +94,10 @@ class FilmService:
             raise UnknownShotId(shot=shot[:64])
         film = [entry for entry in self._in_films(self._entries()) if entry.film == entries[0].film]
         if self._follower.has_left_film(entries[0]):
-            return ShotDetail(_summary(film or entries), self._rows(entries, role)[0])
+            return ShotDetail(self._summary(film or entries), self._rows(entries, role)[0])
         order = ["", *(entry.status.shot for entry in film), ""]
         at = order.index(shot)
-        return ShotDetail(_summary(film), self._rows(entries, role)[0], order[at - 1], order[at + 1])
+        return ShotDetail(self._summary(film), self._rows(entries, role)[0], order[at - 1], order[at + 1])
 
     async def checked(self, name: str, seconds: float) -> list[ShotStatus]:
         """The shots of a name, or all, whichever films they belong to."""
@@ -246,6 +247,11 @@ class FilmService:
             rows.append(row if role is None else row_for_role(row, entry, role))
         return rows
 
+    def _summary(self, entries: Sequence[ShotEntry]) -> FilmSummary:
+        film, newest_ms = entries[0].film, max(entry.submitted_ms for entry in entries)
+        is_gone = self._follower.has_lost_job_file(film)
+        return FilmSummary(film.id, film.name, film.has_job_file, len(entries), newest_ms, is_gone)
+
     def _read_jobs(self) -> Sequence[JobStatus]:
         status = self._status()
         self._kept_by = other_submitters(status)
@@ -258,9 +264,3 @@ class FilmService:
 def _rest_after_refresh(seconds: float) -> float:
     """An open page then takes about a tenth of the node's time at most."""
     return min(_MAX_REST_SECONDS, max(_MIN_REST_SECONDS, _REST_FACTOR * seconds))
-
-
-def _summary(entries: Sequence[ShotEntry]) -> FilmSummary:
-    film = entries[0].film
-    newest_ms = max(entry.submitted_ms for entry in entries)
-    return FilmSummary(film.id, film.name, film.has_job_file, len(entries), newest_ms)

@@ -102,6 +102,10 @@ class ShotFollower:
         found = self._members.get(film.path)
         return found.shots if found else ()
 
+    def has_lost_job_file(self, film: FilmAddress) -> bool:
+        found = self._members.get(film.path)
+        return found is not None and found.is_gone
+
     def had_outdated_jobs(self, entry: ShotEntry) -> bool:
         """Whether it was last found stale in spite of the jobs that it has now, as after a reverted change."""
         found, jobs = self._latest.get(entry.status.shot), set(entry.status.jobs)

@@ -13,7 +13,8 @@ import { showFailure } from "./bar.js";
  * @param {Api.FilmShot} shot
  */
 export function canUpdate(shot) {
-  return may("artist") && !shot.obstacle && (hasDueWork(shot) || shownState(shot) === "failed");
+  const isAsked = shot.update?.stage === "watcher";
+  return may("artist") && !shot.obstacle && !isAsked && (hasDueWork(shot) || shownState(shot) === "failed");
 }
 
 /**

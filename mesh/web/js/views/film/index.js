@@ -7,7 +7,7 @@ import { mainFilm } from "../../films.js";
 import { get, url } from "../../lib/api.js";
 import { ChunkedList } from "../../lib/chunked.js";
 import { h } from "../../lib/dom.js";
-import { count, number } from "../../lib/format.js";
+import { count, moment, number } from "../../lib/format.js";
 import { icon } from "../../lib/icons.js";
 import { Resource } from "../../lib/resource.js";
 import { href, place, replace, setQuery } from "../../lib/router.js";
@@ -74,6 +74,7 @@ export function open(signal) {
         drawHeader(film.value, listed, refresh),
         film.error && !farm.staleSince && callout("bad", film.error.message),
         farm.problems.filter(holdsUpFilms).map((problem) => drawProblem(problem)),
+        film.value.film.is_gone && callout("warn", goneText(film.value.film)),
         drawObstacles(shots),
         shots.length >= MIN_FILTERED && drawFilters(shots),
         h(
@@ -86,6 +87,14 @@ export function open(signal) {
       ];
     },
   };
+}
+
+/** @param {Api.FilmSummary} film */
+function goneText({ name }) {
+  return (
+    `${name} was renamed, moved or deleted, so these are its shots as they were last submitted. ` +
+    "If it has another name or place now, submit it from there with --update."
+  );
 }
 
 /** @param {Api.Problem} problem */
@@ -144,10 +153,16 @@ function drawChooser(film, films) {
   // The list may be older than the comparison that has found a shot cut from the job file.
   const listed = films.map((other) => (other.film === film.film ? film : other));
   const all = listed.includes(film) ? listed : [film, ...listed];
+  // Visitors may not learn a film's folder, so the time tells equal names apart.
+  const label = (/** @type {Api.FilmSummary} */ one) => {
+    const hasNamesake = all.some((other) => other !== one && nameOf(other) === nameOf(one));
+    const time = hasNamesake && one.submitted_ms > 0 && `submitted ${moment(one.submitted_ms)}`;
+    return `${nameOf(one)} (${[count(one.shots, "shot"), time, one.is_gone && "file is gone"].filter(Boolean).join(", ")})`;
+  };
   return h(
     "select",
     { "aria-label": "Film", value: film.film, onchange },
-    all.map((one) => h("option", { key: one.film, value: one.film }, `${nameOf(one)} (${count(one.shots, "shot")})`)),
+    all.map((one) => h("option", { key: one.film, value: one.film }, label(one))),
   );
 }
 
