@@ -201,6 +201,20 @@ def test_a_colleagues_shot_is_not_called_stale(film):
     assert (code, f"rendered from {DESK}" in output, "--update" in output) == (1, True, False), output
 
 
+@pytest.mark.parametrize("disk", ["local", "shared"])
+def test_a_colleagues_version_folder_counts_as_rendered(farm, disk):
+    with closing(Film(farm, disk)) as film:
+        file = film.save("versions.toml", f"new_version = true\n{film.job_file([film.shots['hall']])}")
+        assert "not rendered yet" in run(film, RACK, "shots", file)[1]
+        assert run(film, DESK, "submit", file, "--update")[0] == 0
+        settle(film)
+        for is_listed in (True, False):
+            output = " ".join(run(film, RACK, "shots", file)[1].split())
+            assert "v001" in output and "not rendered yet" not in output, output
+            assert f"rendered from {DESK}" in output or not is_listed, output
+            farm.clear()
+
+
 def test_a_colleague_adds_no_frames_to_a_shot_of_another_machine(film):
     submit(film, ["yard"], "--update")
     film.set_length("yard", 3)

@@ -19,6 +19,7 @@ from mesh.jobs.results.recipes import JobRecipe, Records
 from mesh.jobs.results.resaves import Resave
 from mesh.jobs.results.shots import is_same_scene
 from mesh.jobs.results.version_rule import earlier_fault
+from mesh.jobs.results.versions import with_versions
 from mesh.jobs.shots.facts import frames_in
 from mesh.model.changes import subjects_of
 from mesh.model.delivery import UNDER_WAY
@@ -290,6 +291,18 @@ class Comparison:
             ):
                 others.append(FileState(frame, path, State.STALE, why, receipt))
         return states, others
+
+    def in_others_version(self, pattern: OutputPattern, frames: Sequence[int]) -> list[FileState]:
+        """The first and the last frame in the newest other version folder that has one, unless this machine has written there."""
+        ends = sorted({*frames[:1], *frames[-1:]})
+        for folder in with_versions(pattern.folder)[1:-1]:
+            files = frame_files(replace(pattern, folder=folder), ends)
+            if present := [(frame, path) for frame, path in files if os.path.exists(path)]:
+                if any(self._records.receipts.own(path) for _, path in present):
+                    return []
+                states = (self.state(frame, path) for frame, path in present)
+                return [file for file in states if file.state is State.PROTECTED]
+        return []
 
     def _written(self, folder: str, known: set[str]) -> Iterator[tuple[str, FileReceipt]]:
         start = name_key(os.path.join(folder, ""))

@@ -241,7 +241,10 @@ class ShotUpdate:
     part_controls: Controls = field(default_factory=dict)
     """The same for new movies and packages, which otherwise take theirs from the job that has rendered the frames."""
     rendered_on: tuple[str, ...] = ()
-    """If all that it may not replace was written by other machines, their names. Only they know whether it is current."""
+    """If all that it may not replace was written by other machines, their names. Only they know whether it is current.
+
+    For an empty version folder, the files of the last one decide.
+    """
     missing_drive: str = ""
     """The mount point of a drive that a deferred shot waits for."""
     resaved: tuple[str, ...] = ()
@@ -374,6 +377,8 @@ def shot_plan(job: PlannedJob, update: ShotUpdate) -> ShotPlan:
     reasons += dict.fromkeys(text for _, controls in update.controls for text in controls_in_words(controls))
     if update.rendered_on and not reasons:
         reasons = [f"rendered from {listed(update.rendered_on)}, so update it there"]
+    elif update.rendered_on and not update.protected:
+        reasons.insert(0, f"rendered from {listed(update.rendered_on)}")
     is_current = not (reasons or update.may_stay_stale)
     current = "its frames are up to date, but its movie is not made" if job.why_no_movie else "up to date"
     reason = "; ".join(reasons) or (_why_it_stays_stale(update) if update.may_stay_stale else current)

@@ -57,13 +57,22 @@ class ShotWork:
         """The jobs that have written the current files."""
         self.reasons = [file.reason for file in states if file.state in NEEDED and file.reason][:1]
         self._is_new = self.needed == set(job.scene.frames) and not any(file.receipt for file in states)
+        is_versioned = self._is_new and job.scene.unversioned is not None
+        self.others_version = shot.in_others_version(job.pattern, job.scene.frames) if is_versioned else []
+        """If this version folder is empty, some of the shot's files in another, which this machine has no record of."""
         self._missing: dict[str, str] = {}
         """The frames that a reason names as missing, by that reason."""
         if self.needed and not self.reasons:
             verb = "is" if len(self.needed) == 1 else "are"
             missing = f"{frames_in_words(self.needed)} {verb} missing"
             self._missing[missing] = format_frames(self.needed)
-            self.reasons = ["not rendered yet" if self._is_new else missing]
+            self.reasons = [self._why_new() if self._is_new else missing]
+
+    def _why_new(self) -> str:
+        if not self.others_version:
+            return "not rendered yet"
+        version = Path(self.others_version[0].path).parent.name
+        return f"this machine cannot compare the frames in {version}, so it needs a version of its own"
 
     @property
     def missing_frames(self) -> str:
