@@ -224,6 +224,7 @@ def test_the_update_of_a_film_with_a_comp_proposes_only_what_works(film):
         code, output = submit(film, shots, "--update")
         assert code == 1 and "Move or delete them and update again" in output, output
         assert "--overwrite" not in output
+        assert "Once you have followed the advice above, run: mesh submit" in output, output
         for path in film.shots[shot].files:
             film.delete(path)
 

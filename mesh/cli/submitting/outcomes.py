@@ -85,6 +85,8 @@ class UpdatedShot(NamedTuple):
 
 FOLLOW = NextStep("To see the progress", "mesh jobs")
 CANCEL = "To cancel what is unfinished"
+AFTER_ADVICE = "Once you have followed the advice above"
+"""Until then, the same update would leave the same files."""
 SEE_LOG = "To see why"
 PARTS_MISSING = "its movie or package was not written"
 _FOR_MANY_JOBS = ("resume", "retry", "cancel")
@@ -130,7 +132,8 @@ class ShotOutcomes:
             outcome = ShotOutcome(ShotResult.UNKNOWN, (_NO_ANSWER,), (self._update_again,))
         if stale := [plan for plan in shot.plans if plan.stays_stale]:
             notes = tuple(note for plan in stale for note in plan.left)
-            return _worst([outcome, ShotOutcome(ShotResult.STALE, notes, (self._update_again,))])
+            later = self._update_again._replace(purpose=AFTER_ADVICE)
+            return _worst([outcome, ShotOutcome(ShotResult.STALE, notes, (later,))])
         return outcome
 
     def _with_latest_plan(self, shot: UpdatedShot) -> UpdatedShot:

@@ -6,7 +6,15 @@ from collections import Counter
 from collections.abc import Iterator, Sequence
 
 from mesh.cli.following.report import some_names
-from mesh.cli.submitting.outcomes import CANCEL, FOLLOW, SEE_LOG, NextStep, ShotOutcome, ShotResult
+from mesh.cli.submitting.outcomes import (
+    AFTER_ADVICE,
+    CANCEL,
+    FOLLOW,
+    SEE_LOG,
+    NextStep,
+    ShotOutcome,
+    ShotResult,
+)
 from mesh.model.words import plural
 
 _JOIN = NextStep("No node is running on this machine. To start one", "mesh join")
@@ -36,6 +44,8 @@ def summary_lines(
 def _command_lines(steps: Sequence[NextStep]) -> Iterator[str]:
     """Watching and cancelling come last, and one log stands for all."""
     first_log = next((step for step in steps if step.purpose == SEE_LOG), None)
+    useful_now = {step.command for step in steps if step.purpose != AFTER_ADVICE}
+    steps = [step for step in steps if step.purpose != AFTER_ADVICE or step.command not in useful_now]
     jobs: dict[NextStep, list[str]] = {}
     for step in sorted(dict.fromkeys(steps), key=lambda step: (step.purpose == CANCEL, step == FOLLOW)):
         if step.purpose != SEE_LOG or step == first_log:
