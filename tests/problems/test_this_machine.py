@@ -173,6 +173,7 @@ def test_a_submitter_that_was_invited_again_delivers_its_job(lab):
     assert lab.client(RACK).job(job).status.verdict is Verdict.RENDERED
     for machine in (DESK, RACK):
         assert "not delivered" not in lab.mesh("jobs", on=machine)
+    assert "was removed" not in lab.mesh("jobs")
 
 
 @pytest.mark.parametrize("is_running", [False, True])
