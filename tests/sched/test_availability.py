@@ -255,6 +255,11 @@ def wait_and_retry(bench: Bench, job: JobId) -> None:
     sentence = wait_message(JobContext(lambda node: node.hex()[:2], lambda _: None), view(bench, job))
     assert sentence.startswith("a frame of it is only on 61 and 62, away for ")
     assert "mesh retry" in sentence
+    for asking in ({A}, {A, B}):  # those run, but their certificates have expired
+        context = JobContext(lambda node: node.hex()[:2], lambda _: None, is_asking=asking.__contains__)
+        advice = wait_message(context, view(bench, job))
+        assert "mesh readmit" in advice and ("62 back online" in advice) == (B not in asking)
+        assert "61 back online" not in advice and "61 and 62 back online" not in advice
     before = len(renders(bench.effects))
     bench.tell(RetryJob(job))
     bench.wait(30.0)

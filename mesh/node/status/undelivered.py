@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from mesh.model.delivery import UNDER_WAY, DeliveryState
 from mesh.model.problems.kinds import remote_deliveries as kinds
+from mesh.model.problems.kinds.job_data import readmit
 from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED
 from mesh.node.status.job_context import JobContext
@@ -18,7 +19,9 @@ def delivery_problem(context: JobContext, view: JobView) -> Problem | None:
     if context.removed(view.submitter):
         return kinds.submitter_removed(context.ref(view))
     if not context.online(view.submitter):
-        return kinds.submitter_off(context.ref(view), submitter=context.node_name(view.submitter))
+        submitter = context.node_name(view.submitter)
+        returns = (readmit(submitter),) if context.is_asking(view.submitter) else ()
+        return kinds.submitter_off(context.ref(view), returns, submitter=submitter)
     if view.delivery.state is DeliveryState.HELD:
         return kinds.held_elsewhere(context.ref(view), submitter=context.node_name(view.submitter))
     return None

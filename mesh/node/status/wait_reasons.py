@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator, Sequence
+
 from mesh.engines.file_map import first_few
 from mesh.model.frames import frames_in_words
-from mesh.model.ids import JobId
+from mesh.model.ids import JobId, NodeId
 from mesh.model.kinds import Kind, kind_of
 from mesh.model.problems.actions import JobRef
+from mesh.model.problems.fix import Fix
 from mesh.model.problems.kinds import job_controls, job_data, job_dependencies
 from mesh.model.problems.problem import Problem
 from mesh.model.status import ENDED, JobState
@@ -97,16 +100,24 @@ def _offline_frames(context: JobContext, view: JobView) -> Problem:
     count, machines, away = waits.away_frames, listed(context.members(waits.away)), waits.away_for
     if not machines:
         return job_data.frames_on_removed_machines(job, count=count)
+    returns = tuple(_ways_back(context, waits.away))
     if waits.is_stranded:
-        remedies, reasons = best_remedies(context, view), why_stranded(context, view)
+        remedies, reasons = (*returns, *best_remedies(context, view)), why_stranded(context, view)
         return job_data.frames_irreplaceable(
             job, remedies, count=count, machines=machines, away_seconds=away, reasons=reasons
         )
     if waits.away_seconds is None:
-        return job_data.frames_offline(job, count=count, machines=machines, away_seconds=away)
+        return job_data.frames_offline(job, returns, count=count, machines=machines, away_seconds=away)
     return job_data.frames_offline_for_now(
         job, count=count, machines=machines, away_seconds=away, seconds_left=waits.away_seconds
     )
+
+
+def _ways_back(context: JobContext, away: Sequence[NodeId]) -> Iterator[Fix]:
+    if asking := context.members(filter(context.is_asking, away)):
+        yield job_data.readmit(listed(asking))
+    if off := context.members(node for node in away if not context.is_asking(node)):
+        yield job_data.bring_online(listed(off))
 
 
 def _held_back(context: JobContext, view: JobView) -> Problem | None:

@@ -87,9 +87,14 @@ def frames_on_removed_machines(job: JobRef, *, count: int) -> Words:
 
 
 @kind("job-frames-offline", Outlook.NEEDS_PERSON, Topic.WAITING)
-def frames_offline(job: JobRef, *, count: int, machines: str, away_seconds: float) -> Words:
+def frames_offline(
+    job: JobRef, returns: tuple[Fix, ...] = (), *, count: int, machines: str, away_seconds: float
+) -> Words:
     """Finished frames are only on machines that are off, and are not rendered again unless somebody asks for it."""
-    fixes = (_start(machines), _retry(job).offer_instead(f"render {_those(count)} again"))
+    fixes = (
+        *(returns or (bring_online(machines),)),
+        _retry(job).offer_instead(f"render {_those(count)} again"),
+    )
     return Words(_offline(count, machines), _only_on(count, machines, away_seconds), fixes)
 
 
@@ -100,7 +105,7 @@ def frames_irreplaceable(
     """Finished frames are only on machines that are off, and no online machine can render them again."""
     cause = f"no online machine can render {_those(count)} again: {reasons}"
     sentence = f"{_only_on(count, machines, away_seconds)}; {cause}"
-    return Words(_offline(count, machines), sentence, (_start(machines), *remedies))
+    return Words(_offline(count, machines), sentence, remedies)
 
 
 @kind("job-frames-offline-for-now", Outlook.PASSES, Topic.WAITING)
@@ -115,8 +120,15 @@ def frames_offline_for_now(
     return Words(_offline(count, machines), f"{sentence} in {duration(seconds_left)}", (at_once,))
 
 
-def _start(machines: str) -> Fix:
+def bring_online(machines: str) -> Fix:
     return advice(f"Bring {machines} back online")
+
+
+def readmit(machines: str) -> Fix:
+    """For machines that are running, and ask to be readmitted."""
+    return advice(
+        marked("{@readmit:Run `mesh readmit` on an admin's machine} to readmit {machines}", machines=machines)
+    )
 
 
 def _retry(job: JobRef) -> Action:

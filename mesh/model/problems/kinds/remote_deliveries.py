@@ -5,6 +5,7 @@
 from __future__ import annotations
 
 from mesh.model.problems.actions import JobRef, look_at
+from mesh.model.problems.fix import Fix
 from mesh.model.problems.kind import Words, kind
 from mesh.model.problems.local_actions import delete
 from mesh.model.problems.problem import Outlook, Topic
@@ -30,10 +31,12 @@ def submitter_rejoined(job: JobRef, *, submitter: str) -> Words:
 
 
 @kind("delivery-submitter-off", Outlook.PASSES, Topic.DELIVERY)
-def submitter_off(job: JobRef, *, submitter: str) -> Words:
+def submitter_off(job: JobRef, returns: tuple[Fix, ...] = (), *, submitter: str) -> Words:
     """The machine that writes the frames is off. The farm keeps them until it is back."""
     sentence = f"its frames are written when {submitter} is back online"
-    return Words(f"Delivery waits for {submitter}", sentence, (job.collect().offer("Fetch them here"),))
+    return Words(
+        f"Delivery waits for {submitter}", sentence, (*returns, job.collect().offer("Fetch them here"))
+    )
 
 
 @kind("delivery-held-elsewhere", Outlook.NEEDS_PERSON, Topic.DELIVERY)
