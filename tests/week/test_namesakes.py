@@ -34,7 +34,7 @@ from tests.week.painter import HEIGHT, WIDTH
 from tests.week.passes_engine import WithPasses
 from tests.week.routes import watched_status
 from tests.week.studio import content_of
-from tests.week.waiting import Gate, until
+from tests.week.waiting import Gate, press, until
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the stand-ins for processes imitate Linux")
 
@@ -299,6 +299,17 @@ def test_a_batch_keeps_the_name_of_the_same_files_if_scenes_come_or_go(
     update_scenes(before, output)
 
     assert update_scenes(after, output) == names
+
+
+def test_a_pressed_batch_keeps_no_note_about_what_its_shots_wait_for(film, cameras):
+    render(film, FIRST, "--deliver", "--paused", name="plate", output="plate/")
+    client, request = film.client(DESK), secrets.token_hex(32)
+
+    press(film, "shot", words(film, FIRST, "--update", cameras, "--after=plate"), request)
+
+    until(film, lambda: client.inbox_outcome(request).has_ended)
+    assert "shot-near" in [job.name for job in client.jobs() if job.waiting]
+    assert not client.inbox_outcome(request).notes
 
 
 def test_the_names_of_a_batch_come_from_its_file(film, cameras):

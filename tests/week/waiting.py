@@ -103,8 +103,8 @@ def send(film: Film, route: str, shot: str = SHOT, **more: object) -> None:
         press(film, str(more.get("name", shot)), [keys["file"], *flags])
 
 
-def press(film: Film, name: str, arguments: list[str]) -> None:
-    folder = film.client(DESK).paths.inbox / secrets.token_hex(32)
+def press(film: Film, name: str, arguments: list[str], request_id: str = "") -> None:
+    folder = film.client(DESK).paths.inbox / (request_id or secrets.token_hex(32))
     folder.mkdir(parents=True)
     request = {"name": name, "arguments": arguments, "unix_ns": time.time_ns(), "folder": str(film.folder)}
     (folder / "request.json").write_text(json.dumps(request | {"environment": {}}))

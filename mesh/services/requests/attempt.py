@@ -179,9 +179,9 @@ def _blocker_of(error: MeshError) -> Blocker:
 
 
 def _is_reason_solved(request: Request, shot: ShotPlan) -> bool:
-    """The panel keeps the notes of a press, so why a shot is rendered would stand under "Up to date"."""
-    is_rendered = shot.action in (UpdateAction.SUBMIT, UpdateAction.CONTINUE)
-    return request.kind is RequestKind.PRESS and is_rendered and not shot.stays_stale
+    """The panel keeps the notes of a press, so why a shot is rendered or waits would stand under "Up to date"."""
+    is_under_way = shot.action in (UpdateAction.SUBMIT, UpdateAction.CONTINUE, UpdateAction.WAIT)
+    return request.kind is RequestKind.PRESS and is_under_way and not shot.stays_stale
 
 
 def _result_of(request: Request, summary: PlanSummary) -> Result:
