@@ -247,16 +247,17 @@ def restore_after_a_trial(film: Film, shot: str, frames: str = "2") -> None:
     """After the backup, the artist tries a change on some frames and takes it back. Those frames are no retouches."""
     update(film, only=shot)
     backup, before, own = film.back_up(DESK), film.files(), film.shots[shot]
+    known = {job.job for job in settle(film)}
     edit(film, shot)
     file = film.save(".trial.toml", film.job_file([replace(own, movie="", package="")]))
     run(film, DESK, "submit", file, "--update", f"--frames={frames}")
-    jobs, mixed = settle(film), film.files()
+    trial, mixed = {job.job for job in settle(film)} - known, film.files()
     film.forgotten |= {path for path in mixed if mixed[path] != before.get(path)}
     edit(film, shot, -1)
     film.restore_backup(DESK, backup)
     film.version_numbers.clear()
     film.asked.pop(shot, None)
-    until(film, lambda: len(film.client(DESK).jobs()) >= len(jobs))
+    until(film, lambda: trial <= {job.job for job in film.client(DESK).jobs()})
     settle(film)
 
     code, output = submit(film, [shot], "--update")
@@ -264,6 +265,8 @@ def restore_after_a_trial(film: Film, shot: str, frames: str = "2") -> None:
     require(["it has written files"] * (film.files() != mixed), output)
     check_film_shots(film)
 
+    # A later edit may repeat the trial. The rules would then tell two renders of one scene apart.
+    _delete(film, [job for job in film.client(DESK).jobs() if job.job in trial])
     for path in sorted(film.forgotten):
         film.delete(path)
     film.forgotten.clear()
