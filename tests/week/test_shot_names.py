@@ -340,6 +340,7 @@ def test_each_update_chooses_among_the_formats_of_a_shot_also_after_its_jobs_hav
     assert readers_agree(film, "hall", drafted) == []
     (row,) = json.loads(succeed(film, "shots", file, "--json"))
     assert (row["state"], row["version"], row["lacking"]) == ("up-to-date", 2, "")
+    assert encode(film, file)[::2] == (0, final)
     succeed(film, "submit", file, "--update", "--frames=1")
     assert readers_agree(film, "hall", final) == []
 

@@ -77,6 +77,9 @@ def _finished_shot(client: Client, row: ShotStatus, history: ShotHistory | None,
             remedy = f"It is unchecked: {row.reason}."
         raise ShotIncomplete(name=row.name, gaps=gaps, remedy=remedy)
     compared = history.in_folder(os.path.dirname(row.destination))
+    version = next((version for version in compared.versions if version.number == row.version), None)
+    if row.version and version and version is not compared.current:  # a later draft has another format
+        compared = compared.with_newest([take.id for take in version.takes])
     shot = whole_shot(client, compared, stated=frames_in(row.frames))
     shot.takes_retouches = _has_current_frames(row)
     shot.check_complete(is_finished=True)
