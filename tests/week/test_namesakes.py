@@ -29,7 +29,7 @@ from tests.week.farm import virtual_farm
 from tests.week.film import Film
 from tests.week.film_rules import settle, shot_reports
 from tests.week.film_steps import run
-from tests.week.model import DESK
+from tests.week.model import DESK, RACK
 from tests.week.painter import HEIGHT, WIDTH
 from tests.week.passes_engine import WithPasses
 from tests.week.routes import watched_status
@@ -587,3 +587,18 @@ def test_an_archive_and_its_scene_are_one_shot_in_either_order(film):
     update_from_archive("renders")
     assert "shot: up to date" in render(film, FIRST, "--update")
     assert follows_an_edit(film, FIRST)
+
+
+@pytest.mark.parametrize("machine", [RACK, DESK])
+def test_a_later_namesake_in_another_project_leaves_a_retouch_in_the_movie(film, machine):
+    movie = {"movie": film.folder / "shot.mp4", "fps": 24}
+    render(film, FIRST, "--update", **movie)
+    film.retouch("renders/shot.0002.png")
+    render(film, FIRST, "--update", **movie)
+    before = everything(film)[0]
+
+    assert run(film, machine, "submit", *words(film, SECOND, output="other/"))[0] == 0
+    settle(film)
+
+    assert "shot: up to date" in render(film, FIRST, "--update", **movie)
+    assert before.items() <= everything(film)[0].items()

@@ -251,15 +251,16 @@ class Comparison:
 
     @cached_property
     def _unplaced_jobs(self) -> list[tuple[JobStatus, set[int]]]:
-        """The jobs of this name whose destinations are unknown, with their frames.
+        """This machine's jobs of this name that have no destination, with their frames.
 
-        A restored data folder has lost them, or another machine has submitted them. A report of their writes may be lost too.
+        A restored data folder may have lost it, and also the report of their writes. Another machine's job does not count,
+        because it is usually a shot of another project. On a shared volume, its receipts show what it has written.
         """
         return [
             (job, set(frames_in(job.frames)))
             for job in self._jobs.values()
             if job.name == self.today.name and job.frames_done
-            if not (job.destination or job.is_change_preview)
+            if not (job.submitted_elsewhere or job.destination or job.is_change_preview)
         ]
 
     def _has_missed_rerender(self, path: str, own: FileReceipt) -> bool:
