@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import math
+from contextlib import closing
 from pathlib import Path
 from unittest.mock import patch
 
@@ -12,7 +13,7 @@ from mesh.services.delivery.dispatcher import Dispatcher
 from tests.problems.cases.deliveries import wait_until_written
 from tests.problems.cases.remote_deliveries import the_submitter_is_removed_before_it_writes
 from tests.problems.job_steps import status_of
-from tests.problems.lab import linux_only, new_lab
+from tests.problems.lab import linux_only, new_lab, until
 from tests.week.model import DESK, RACK
 from tools.harness.processes import LOOPBACK
 
@@ -42,3 +43,12 @@ def test_a_machine_that_was_removed_while_off_is_told_that_its_new_code_is_still
         lab.start(DESK, code=code)
         lab.wait_for_state(job, JobState.DONE)
         wait_until_written(lab, job)
+
+
+def test_a_reinstalled_machine_knows_no_more_about_its_old_jobs_than_the_others(tmp_path):
+    with new_lab(tmp_path) as lab:
+        job = the_submitter_is_removed_before_it_writes.provoke(lab).subject
+        node = lab.start_namesake(DESK, "reinstalled", code=lab.client(RACK).invite(1, 1.0))
+        with closing(node.connect()) as client:
+            until(lambda: any(status.frames_done == 3 for status in client.jobs()), client.jobs)
+            assert client.job(job).status.verdict_ms == status_of(lab, job, RACK).verdict_ms > 0

@@ -336,8 +336,6 @@ def _last_report_ms(node: Node, view: JobView) -> int:
     member = node.core.membership.view(view.submitter)
     if member is not None and member.state in (NodeState.ALIVE, NodeState.SUSPECT):
         return 0
-    if view.submitter in node.roster.standing.removed and _namesake(node, view.submitter) == node.me:
-        return 0  # this machine has joined again, and still has the job's records
     edits = node.core.scheduler.views.edits(view.job)
     return max((view.delivery.unix_ms, *(edit.counter for edit in edits if edit.name is EditName.VERDICT)))
 

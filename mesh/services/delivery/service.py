@@ -145,6 +145,9 @@ class Deliveries:
         written = len(frames_in(deliverer.record.written))
         if status.submitter_node not in ("", self._host.me.hex()) and deliverer.is_foreign:
             status = without_review(replace(status, delivery=deliverer.state()))
+            if self._host.is_removed(NodeId(bytes.fromhex(status.submitter_node))):
+                # As after joining again under a new identity, this machine's own record is the latest report.
+                status = replace(status, verdict_ms=0)
         if status.delivery is not DeliveryState.DELIVERED:  # a rerender may not have been noticed yet
             written = min(written, status.frames_done)
         place = deliverer.record.place
