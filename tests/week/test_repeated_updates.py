@@ -215,6 +215,18 @@ def test_a_colleagues_version_folder_counts_as_rendered(farm, disk):
             farm.clear()
 
 
+def test_a_colleague_who_has_begun_a_version_is_not_sent_to_the_other_machine(film):
+    file = film.save("versions.toml", f"new_version = true\n{film.job_file([film.shots['hall']])}")
+    run(film, DESK, "submit", file, "--update")
+    settle(film)
+    film.farm.set_rendering(False)
+    run(film, RACK, "submit", file, "--update", "--deliver")
+
+    output = " ".join(run(film, RACK, "submit", file, "--update", "--preview")[1].split())
+
+    assert "already has a job for this version" in output, output
+
+
 def test_a_colleague_adds_no_frames_to_a_shot_of_another_machine(film):
     submit(film, ["yard"], "--update")
     film.set_length("yard", 3)

@@ -79,7 +79,10 @@ def outdated_notes(work: ShotWork, named: Collection[str]) -> Iterator[LeftNote]
 
 def rendered_on(work: ShotWork, mesh: MeshStatus | None) -> tuple[str, ...]:
     """See `ShotUpdate.rendered_on`."""
-    protected = [file for file in work.kept() if file.state is State.PROTECTED] or work.others_version
+    protected = [file for file in work.kept() if file.state is State.PROTECTED]
+    # A job to continue means that this machine has begun its own version.
+    if not (protected or work.continued):
+        protected = work.others_version
     if work.has_own_frames or not protected:
         return ()
     if all(file.foreign for file in protected):
