@@ -18,10 +18,12 @@ from mesh.api.client.shots import compare_shots
 from mesh.api.convert import from_json, to_json
 from mesh.errors import NotMounted, OtherDrive
 from mesh.jobs.kinds.movie.wish import NoEncoder
-from mesh.jobs.planning import guarded, inspecting, movies, shot_recipes, shot_requests, updating
+from mesh.jobs.planning import guarded, inspecting, movies, probing, shot_recipes, shot_requests, updating
 from mesh.jobs.planning.shot_recipes import shot_recipe
+from mesh.jobs.results import freshness
 from mesh.model.delivery import DeliveryState
 from mesh.services.shots import children, comparing_worker, comparisons
+from mesh.system.real_paths import real_path
 from tests.week.farm import virtual_farm
 from tests.week.film import Film
 from tests.week.film_steps import edit
@@ -376,6 +378,39 @@ def test_a_copy_of_a_project_does_not_wait_for_the_plate_of_the_original(film):
     assert in_panel(film, "comp").state == "up-to-date"
 
 
+def test_a_comp_of_an_earlier_version_folder_does_not_wait_in_a_renamed_project(film):
+    reads = "--with=out/hall/v001/hall.0001.png"
+    for _ in ("v001", "v002"):
+        edit(film, "chair")
+        with pytest.MonkeyPatch.context() as patch:  # a press records no spec
+            patch.setattr(shot_requests, "_can_be_repeated", lambda _job: False)
+            succeed(film, "submit", *arguments(film, "hall"), "--update", "--new-version")
+    succeed(film, "submit", *arguments(film, "van", reads), "--update")
+
+    film.move()
+
+    assert shot(film, "van", reads).state == "up-to-date"
+
+
+def test_the_linked_files_of_a_moved_plate_are_not_touched_while_their_drive_hangs(film, monkeypatch):
+    library = (film.folder / "lib").rename(f"{film.folder}-library")
+    (film.folder / "lib").symlink_to(library)
+    for name in ("hall", "comp"):
+        render(film, name)
+    film.move()
+    resolved = []
+
+    def wait_for(_drives, paths):
+        if str(library) in map(str, paths):
+            raise probing.DriveHangs(path=library)
+
+    monkeypatch.setattr(probing.ProbedDrives, "wait_for", wait_for)
+    monkeypatch.setattr(freshness, "real_path", lambda path: resolved.append(path) or real_path(path))
+
+    assert in_panel(film, "comp").state == "up-to-date"
+    assert str(film.folder / "lib/chair.txt") not in resolved
+
+
 def cut_of_pressed_movie(film, movie):
     """Return the options of a shot that reads the movie, once both are rendered. A press records no spec."""
     film.shots["yard"] = replace(film.shots["yard"], movie=movie)
@@ -428,4 +463,17 @@ def test_a_cut_is_stale_while_the_movie_of_a_scene_lacks_a_retouch(film, own_mov
     assert shot(film, "van", *options).reason == "waits for yard" == listed_row(film, "van")[1]
     assert listed_row(film, "yard") == ("stale", "yard.mp4: yard.0002.png was retouched")
     cut_of_pressed_movie(film, own_movie)
+    assert listed_row(film, "yard")[0] == "up-to-date"
+
+
+def test_a_movie_with_unrecorded_options_does_not_stay_stale_after_a_retouch(film, own_movie, monkeypatch):
+    def options(spec):
+        return [("source-colorspace", "sRGB", False)] if spec.movie else []
+
+    monkeypatch.setattr(shot_recipes, "_movie_options", options)
+    cut_of_pressed_movie(film, own_movie)
+    film.retouch("out/yard/yard.0002.png")
+
+    cut_of_pressed_movie(film, own_movie)
+
     assert listed_row(film, "yard")[0] == "up-to-date"

@@ -186,7 +186,7 @@ class ShotCheck:
             if shots[-1].state is ShotState.UP_TO_DATE and job.update:
                 current.append(history)
                 inputs += job.update.recipe.inputs
-        sources = sources_in_project(current, inputs, loader, planner.records)
+        sources = sources_in_project(current, inputs, loader, planner.records, self._drives.wait_for)
         awaited = (other.name for job in jobs if job.update for other in job.update.waits_on_farm)
         names = (*(source.name for source in sources), *awaited)
         others = [source for source in sources if source.address.id not in {shot.shot for shot in shots}]

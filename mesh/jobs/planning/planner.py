@@ -36,7 +36,7 @@ from mesh.jobs.planning.packages import checked_package, with_package
 from mesh.jobs.planning.plan import InspectedScene, LeftNote, PlannedJob, scene_notes
 from mesh.jobs.planning.resources import PlanResources
 from mesh.jobs.planning.shot_locks import locked_shots
-from mesh.jobs.planning.shot_recipes import has_new_files
+from mesh.jobs.planning.shot_recipes import has_new_files, part_recipe
 from mesh.jobs.planning.wishes import renderer_of
 from mesh.jobs.results.destination import check_within, destination_of
 from mesh.jobs.results.outputs import (
@@ -50,6 +50,7 @@ from mesh.jobs.results.outputs import (
     work_folder,
 )
 from mesh.jobs.results.ownership import DestinationBusy, FramesComing
+from mesh.jobs.results.receipts import real_file
 from mesh.jobs.results.recipes import Records
 from mesh.jobs.results.versions import existing_versions, in_version, next_version, versions_folder
 from mesh.jobs.spec.job_spec import JobSpec
@@ -247,15 +248,24 @@ class Planner:
     def with_own_movies(self, job: PlannedJob) -> PlannedJob:
         """Add the movies that its scene asks for to a shot that was planned from its records alone.
 
-        Their options are not known, so they are compared only if they may lack a retouch.
+        Their options are not known, so they are compared only if they may lack a retouch and were made with the defaults.
         """
         scene, update = job.scene, job.update
         if update is None or scene.recorded_look is None or not scene.scanned("movies"):
             return job
         whole = known_movies(replace(job, frames=scene.frames, update=None), self.caller)
-        if update.is_retouched and not job.has_work:
+        if update.is_retouched and not job.has_work and not self._has_other_movie_options(whole):
             return self.updater(scene.spec).update(whole)
         return replace(job, update=replace(update, parts=tuple(whole.parts)))
+
+    def _has_other_movie_options(self, job: PlannedJob) -> bool:
+        """Whether an update has made one of its movies with options that the plan lacks. No update could make that one current."""
+        for movie in job.parts:
+            receipt = self.records.receipts.own(real_file(movie))
+            made = self.records.recipe(receipt.job) if receipt else None
+            if made and made.options and made.options != part_recipe(job, movie, self.records).options:
+                return True
+        return False
 
     def _created_before(self, scene: InspectedScene) -> str:
         """The scene's job from an earlier attempt, if any. An update finds that by itself, as it finds any identical job."""

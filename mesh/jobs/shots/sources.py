@@ -6,15 +6,18 @@ import os
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from functools import cache
 from pathlib import Path
 
+from mesh.errors import MeshError
 from mesh.jobs.results.freshness import in_copied_project
 from mesh.jobs.results.receipts import FileReceipt, contents_in
 from mesh.jobs.results.recipes import Input, Records
 from mesh.jobs.results.shots import recorded_paths
-from mesh.jobs.shots.facts import ShotAddress, ShotRecords, WrittenFile
+from mesh.jobs.results.versions import existing_versions
+from mesh.jobs.shots.facts import ShotAddress, ShotRecords, Take, WrittenFile
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.loading import ShotLoader
 
@@ -27,19 +30,27 @@ def sources_of(readers: Sequence[ShotHistory], loader: ShotLoader, records: Reco
 
 
 def sources_in_project(
-    readers: Sequence[ShotHistory], today: Iterable[Input], loader: ShotLoader, records: Records
+    readers: Sequence[ShotHistory],
+    today: Iterable[Input],
+    loader: ShotLoader,
+    records: Records,
+    wait_for_drives: Callable[[Iterable[str]], None],
 ) -> list[ShotHistory]:
     """Like `sources_of`, but it follows a project that was moved or copied. `today` are the readers' inputs as planned now.
 
     A shot has no records at the new place until it is updated there, so its history is then made up from the original's.
+    `wait_for_drives` raises a MeshError if a drive hangs. A moved shot that needs such a drive is left out.
     """
     named = cache(loader.named)
 
     def writers(files: Sequence[Input]) -> Iterator[ShotHistory]:
         yield from _writers(files, named, records)
         for receipt, original, copy in _copied_files(files, records):
-            if shot := _moved_shot(receipt, original, copy, loader, records):
-                yield shot
+            if (take := _writing_take(receipt, loader, records)) is None:
+                continue
+            with suppress(MeshError):
+                if shot := _moved_shot(take, receipt, original, copy, wait_for_drives):
+                    yield shot
 
     return _followed(readers, [*today, *(file for reader in readers for file in _inputs(reader))], writers)
 
@@ -87,18 +98,18 @@ def _writers(
 def _copied_files(files: Iterable[Input], records: Records) -> list[tuple[FileReceipt, Path, Path]]:
     """Find the files that have no receipt, but whose content was written under the same name elsewhere.
 
-    Each comes with that receipt, the output folder of the original, and that of the copy. The newest write comes first.
+    For each job, it returns one such receipt, the output folder of the original, and that of the copy. The newest write comes first.
     """
     samples = [file for file in records.with_digests(_samples(files, records)) if file.digest]
-    found = []
+    found = {}
     for log in records.receipts.elsewhere({file.digest for file in samples}, "") if samples else ():
         for file in samples:
             for folder in Path(file.path).parents:  # a pass lies below its shot's folder
                 name = Path(file.path).relative_to(folder).as_posix()
                 receipt = contents_in(log, name).get(file.digest)
                 if receipt and (recipe := records.recipe(receipt.job)):
-                    found.append((receipt, Path(recipe.folder), folder))
-    return sorted(found, key=lambda copy: -copy[0].unix_ms)
+                    found[receipt.job, folder] = (receipt, Path(recipe.folder), folder)
+    return sorted(found.values(), key=lambda copy: -copy[0].unix_ms)
 
 
 def _samples(files: Iterable[Input], records: Records) -> list[Input]:
@@ -111,25 +122,42 @@ def _samples(files: Iterable[Input], records: Records) -> list[Input]:
     return list(dict.fromkeys(file for found in sequences.values() for file in (found[0], found[-1])))
 
 
+def _writing_take(receipt: FileReceipt, loader: ShotLoader, records: Records) -> Take | None:
+    """The take that has rendered a file, or the frames of a movie."""
+    writer = records.recipe(receipt.job)
+    job = writer.shot if writer and writer.shot else receipt.job
+    shot = loader.of_job(job)
+    return next((take for take in shot.takes if take.id == job), None) if shot else None
+
+
+def _is_earlier_version(folder: str) -> bool:
+    parent, name = os.path.split(folder)
+    return name in existing_versions(parent + os.sep)[1:]
+
+
 def _moved_shot(
-    receipt: FileReceipt, original: Path, copy: Path, loader: ShotLoader, records: Records
+    take: Take,
+    receipt: FileReceipt,
+    original: Path,
+    copy: Path,
+    wait_for_drives: Callable[[Iterable[str]], None],
 ) -> ShotHistory | None:
-    """The shot that has written a file, as if it had been rendered in the copy. None if its scene has not come along."""
+    """The shot of a take, as if it had been rendered in the copy. None if the copy lacks its scene or has a later version of it."""
 
     def moved(file: Input) -> Input:
         there = in_copied_project(file, original, copy)
         return there if there is file or not file.exists or os.path.exists(there.path) else file
 
-    writer = records.recipe(receipt.job)
-    job = writer.shot if writer and writer.shot else receipt.job
-    shot = loader.of_job(job)
-    take = next((take for take in shot.takes if take.id == job), None) if shot else None
-    if take is None or take.recipe is None or not take.recipe.inputs:
+    if take.recipe is None or not take.recipe.inputs:
         return None
+    # The links of the copy lead to the same drives.
+    wait_for_drives({os.path.dirname(file.path) for file in take.recipe.inputs if file.link})
     recipe, scene = take.recipe, moved(take.recipe.inputs[0])
     if scene.path == recipe.inputs[0].path:
         return None
     folder = in_copied_project(Input("", take.folder), original, copy).path
+    if _is_earlier_version(folder):  # no update writes there again, so its readers would wait forever
+        return None
     # The spec and the searched places name the original's files, so only the inputs are compared.
     recipe = replace(
         recipe,
@@ -140,5 +168,5 @@ def _moved_shot(
         request=recipe.request and replace(recipe.request, spec=None, film=None),
     )
     takes = (replace(take, folder=folder, recipe=recipe, status=None),)
-    held = WrittenFile(receipt.frame, folder, "", job, receipt.unix_ms)  # without a file, no take stands
+    held = WrittenFile(receipt.frame, folder, "", take.id, receipt.unix_ms)  # without a file, no take stands
     return history_of(ShotRecords(ShotAddress.of(recipe.name, folder, take.stem), takes, files=(held,)))
