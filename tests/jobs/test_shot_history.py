@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.jobs.results.recipes import Input, JobRecipe
-from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
+from mesh.jobs.results.shot_facts import Choice, ShotRequest, VersionTag
 from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile, frames_in
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.status import ShotFinding, status_of
@@ -384,14 +384,28 @@ def _with_request(shot: Shot, job: str, **changes) -> None:
     shot.takes[job] = replace(take, endings=request.endings, recipe=replace(take.recipe, request=request))
 
 
-def test_a_chosen_job_stands_for_the_shot_until_another_is_submitted_or_takes_its_files():
+def _chosen_over_a_draft() -> Shot:
     shot = Shot().submit("a", 1, "1-2").submit("b", 2, "1-2", writes="").write("b", "1-2", ".jpg")
     _with_request(shot, "b", endings=(".jpg", ".png"))
-    _with_request(shot, "a", chosen_ms=shot.now_ms + 1)
+    _with_request(shot, "a", choice=Choice(("b",), shot.now_ms + 1))
+    return shot
+
+
+def test_a_chosen_job_stands_for_the_shot_until_another_takes_its_files():
+    shot = _chosen_over_a_draft()
     assert (shot.history().newest_job.id, shot.history().lacking()) == ("a", ())
     assert shot.claim("b", "1-2").write("b", "1-2").history().newest_job.id == "b"
-    _with_request(shot, "a", chosen_ms=shot.now_ms + 1)
-    assert shot.submit("c", 3, "1-2", RUNNING).history().newest_job.id == "c"
+
+
+def test_a_chosen_job_passes_no_later_job_although_the_clock_was_set_back():
+    shot = _chosen_over_a_draft().set_clock_back().submit("c", 3, "1", RUNNING)
+    assert [take.id for take in shot.history().takes] == ["b", "a", "c"]
+
+
+def test_a_chosen_job_passes_a_draft_although_the_clock_was_set_back():
+    shot = _chosen_over_a_draft().set_clock_back()
+    _with_request(shot, "a", choice=Choice(("b",), shot.now_ms))
+    assert shot.history().newest_job.id == "a"
 
 
 def test_the_views_of_an_earlier_version_do_not_hold_the_frames_of_one_without_views():

@@ -17,7 +17,7 @@ from mesh.jobs.planning.recognising import version_numbers_in
 from mesh.jobs.results.freshness import why_other_version
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
-from mesh.jobs.results.shot_facts import ShotRequest, VersionTag
+from mesh.jobs.results.shot_facts import Choice, ShotRequest, VersionTag
 from mesh.jobs.results.versions import version_numbers, with_versions
 from mesh.jobs.shots.facts import ShotAddress, Take, frames_in
 from mesh.jobs.shots.history import ShotHistory, Version
@@ -165,7 +165,7 @@ def record_request(job: PlannedJob, update: ShotUpdate, records: Records) -> Non
 
 
 def _keeping_choice(request: ShotRequest, recipe: JobRecipe | None) -> ShotRequest:
-    return replace(request, chosen_ms=recipe.request.chosen_ms) if recipe and recipe.request else request
+    return replace(request, choice=recipe.request.choice) if recipe and recipe.request else request
 
 
 def _set_request(jobs: Iterable[str], request: ShotRequest, tag: VersionTag | None, records: Records) -> None:
@@ -174,17 +174,29 @@ def _set_request(jobs: Iterable[str], request: ShotRequest, tag: VersionTag | No
 
 
 def _record_choice(job: PlannedJob, update: ShotUpdate, records: Records) -> None:
-    history = history_of_planned(job, loader := ShotLoader(records, ()))
+    """Make the jobs that the update has found current the newest, if they are not. That ends the shot's earlier choice."""
+    loader = ShotLoader(records, ())
+    history = history_of_planned(job, loader)
     known = {take.id for take in history.takes}
-    if not known.issuperset(update.adopted):
+    if not known.issuperset(update.adopted):  # the folder's records lack the jobs that have delivered nothing
         shots = loader.with_recipes(job.name, known.union(update.adopted))
         history = next((shot for shot in shots if shot.address == history.address), history)
     if not _is_displaced(update, history.takes, history):
         return
-    now_ms = time.time_ns() // 1_000_000
+    passed = tuple(take.id for take in history.takes if _is_rival(take, update))
+    choice = Choice(passed, time.time_ns() // 1_000_000)
     for take in history.takes:
         if take.request and take.id in update.alike:
-            records.set_request([take.id], replace(take.request, chosen_ms=now_ms), None)
+            records.set_request([take.id], replace(take.request, choice=choice), None)
+        elif take.request and take.id in passed:
+            records.set_request([take.id], replace(take.request, choice=None), None)
+
+
+def _is_rival(take: Take, update: ShotUpdate) -> bool:
+    """Whether it is a job that the update has not found current. The entries of one job file do not displace each other."""
+    is_stated = take.request is not None and take.request.film is not None and take.request.is_whole
+    is_other_entry = is_stated and set(take.asked_frames).issubset(update.other_entries)
+    return not (take.id in update.alike or take.is_request or is_other_entry)
 
 
 def _is_displaced(update: ShotUpdate, takes: Sequence[Take], history: ShotHistory) -> bool:
@@ -193,17 +205,11 @@ def _is_displaced(update: ShotUpdate, takes: Sequence[Take], history: ShotHistor
     def kind_of(take: Take) -> tuple[object, ...]:
         return history.version_of(take.id), take.folder, take.endings
 
-    def is_other_entry(take: Take) -> bool:
-        """The entries of one job file would otherwise displace each other at every update."""
-        is_stated = take.request is not None and take.request.film is not None and take.request.is_whole
-        return is_stated and set(take.asked_frames).issubset(update.other_entries)
-
     places = [at for at, take in enumerate(takes) if take.id in update.alike]
-    return bool(places) and any(
-        kind_of(take) != kind_of(takes[places[-1]])
-        for take in takes[places[-1] + 1 :]
-        if not (take.is_request or is_other_entry(take))
-    )
+    if not places:
+        return False
+    current, *later = takes[places[-1] :]
+    return any(_is_rival(take, update) and kind_of(take) != kind_of(current) for take in later)
 
 
 def _jobs_of_cut_frames(job: PlannedJob, update: ShotUpdate, records: Records) -> list[str]:

@@ -9,6 +9,18 @@ from mesh.model.shots import FilmPlace
 
 
 @dataclass(frozen=True, slots=True)
+class Choice:
+    """An update has found a job's files current although a later job stood for the shot, such as a draft in another format.
+
+    The job writes nothing then, so no claim or receipt shows that it has the shot again.
+    """
+
+    passed_jobs: tuple[str, ...]
+    """The shot's other jobs at that time. With a date alone, the job would also pass later jobs if the clock was set back."""
+    unix_ms: int
+
+
+@dataclass(frozen=True, slots=True)
 class ShotRequest:
     """The last request that a job has served. An update that finds the job's files current replaces it."""
 
@@ -35,9 +47,8 @@ class ShotRequest:
     origin: str = ""
     readable: str = ""
     """These two are as in `Caller`. A watched scene stays somebody else's when it is read again."""
-    chosen_ms: int = 0
-    """When an update last found the job's files current although a later job stood for the shot, such as a draft in another
-    format. The job writes nothing then, so no claim or receipt shows that it has the shot again."""
+    choice: Choice | None = None
+    """Unlike the other fields, it belongs to the job, and a later request keeps it."""
 
 
 @dataclass(frozen=True, slots=True)

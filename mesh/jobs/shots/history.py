@@ -307,26 +307,24 @@ def _in_order(records: ShotRecords) -> tuple[Take, ...]:
         ranked = sorted((takes[at] for at in places), key=lambda take: ranks[take.folder, take.id])
         for at, take in zip(places, ranked, strict=True):
             takes[at] = take
-    return _with_choices(takes, times, records)
+    return _with_choices(takes, records)
 
 
-def _with_choices(
-    takes: Sequence[Take], times: Mapping[str, tuple[float, int]], records: ShotRecords
-) -> tuple[Take, ...]:
-    """A job that an update has chosen passes the takes that came before that update."""
-    order_of, ordered, times = records.clock.order_of, list(takes), dict(times)
-    chosen = {
-        take.id: order_of(take.request.chosen_ms) for take in takes if take.request and take.request.chosen_ms
+def _with_choices(takes: Sequence[Take], records: ShotRecords) -> tuple[Take, ...]:
+    """A job that an update has chosen comes after the jobs that it has passed, unless they have replaced its files since."""
+    choices = {take.id: take.request.choice for take in takes if take.request and take.request.choice}
+    returned = {
+        file.job
+        for file in records.files
+        if file.replaced in choices and records.clock.is_later(file.unix_ms, choices[file.replaced].unix_ms)
     }
-    for file in records.files:
-        if file.replaced in chosen and file.job in times:  # its job may have taken the shot back since
-            times[file.job] = max(times[file.job], order_of(file.unix_ms))
-    for take in sorted((take for take in takes if take.id in chosen), key=lambda take: chosen[take.id]):
-        at = ordered.index(take)
-        del ordered[at]
-        while at < len(ordered) and times[ordered[at].id] <= chosen[take.id]:
-            at += 1
-        ordered.insert(at, take)
+    ordered = list(takes)
+    for take in reversed(takes):  # the jobs of one choice keep their order
+        if take.id in choices:
+            passed = set(choices[take.id].passed_jobs) - returned
+            last = max(at for at, other in enumerate(ordered) if other is take or other.id in passed)
+            ordered.remove(take)
+            ordered.insert(last, take)
     return tuple(ordered)
 
 
