@@ -273,3 +273,22 @@ def test_a_table_can_repeat_an_option_of_the_package(markers):
     assert found == ("encrypt=true", "marker=FFEC=20", "marker=FFMC=22")
     repeatable = {flag for key in PACKAGE_KEYS if key.repeats for flag in (key.flag, *key.aliases)}
     assert set(REPEATABLE_PACKAGE_FLAGS) == repeatable
+
+
+@pytest.mark.parametrize(
+    ("keys", "existing", "is_made"),
+    [
+        ('cameras = "Wide"\nmovie = "cut.mp4"', "cut-Wide.mp4", False),
+        ('cameras = "Wide"\nmovie = "{camera}-cut.mp4"', "Wide-cut.mp4", False),
+        ('cameras = "Wide"\nmovie = "cut.mp4"', "cut2.mp4", True),
+        ('dcp = "dcp"', "dcp/ASSETMAP.xml", False),
+        ('dcp = "dcp"', "dcp.txt", True),
+    ],
+)
+def test_a_test_leaves_out_a_movie_or_a_package_only_if_it_exists(tmp_path, keys, existing, is_made):
+    (tmp_path / "dcp").mkdir()
+    (tmp_path / existing).touch()
+    (entry,) = parse_job_file(tmp_path / "job.toml", f'file = "a.blend"\n{keys}'.encode(), pytest.fail)
+    overrides = ((FIELDS["frames"], "1"), (FIELDS["output"], "test"))
+    spec = entry_spec(entry, engine("blender"), overrides, lambda _note: None, Mistakes())
+    assert bool(spec.movie or spec.dcp) == is_made

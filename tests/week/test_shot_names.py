@@ -353,6 +353,13 @@ def test_a_test_of_a_job_file_is_not_refused_because_of_the_real_movie(film):
     assert ("yard.mp4 is left as it is" in output, film.files()) == (True, before), output
 
 
+def test_a_test_of_a_job_file_makes_its_movie_beside_one_with_a_similar_name(film):
+    file = film.save("film.toml", film.job_file([film.shots["yard"]]))
+    film.save("yard-old.mp4", "another movie")
+    output = succeed(film, "submit", file, "--frames", "1", "-o", film.folder / "test")
+    assert (film.folder / "yard.mp4").exists(), output
+
+
 def test_a_film_with_version_folders_is_not_mixed_up_with_a_later_test_outside_them(film):
     file = film.save("film.toml", film.job_file([film.shots["hall"]]) + "new_version = true\n")
     succeed(film, "submit", file, "--update")

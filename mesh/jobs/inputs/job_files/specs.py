@@ -122,9 +122,18 @@ def _may_clash(spec: JobSpec, result: str | None, replaced: set[str]) -> bool:
         return True
     if not (result and replaced >= {"frames", "output"}):
         return False
-    # A batch fills in the placeholders, or adds to the name as a scene with several views does.
-    stem, extension = os.path.splitext(glob.escape(os.path.normpath(result)))
-    return any(glob.iglob(re.sub(r"\{\w+\}", "*", f"{stem}*{extension}")))
+    path = os.path.normpath(result)
+    if not spec.is_batch:
+        return _is_taken(path)
+    # The batch's jobs are not known yet. Each fills in the placeholders, and may add its names after a hyphen.
+    pattern = re.sub(r"\{\w+\}", "*", glob.escape(path))
+    stem, extension = os.path.splitext(pattern) if result == spec.movie else (pattern, "")
+    return any(map(_is_taken, glob.glob(pattern) + glob.glob(f"{stem}-*{extension}")))
+
+
+def _is_taken(path: str) -> bool:
+    """A package may be written into an empty folder."""
+    return os.path.isfile(path) or bool(glob.glob("*", root_dir=path))
 
 
 def _sparing_the_movie(spec: JobSpec, replaced: set[str], note: Callable[[str], None]) -> JobSpec:
