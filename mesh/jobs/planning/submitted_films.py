@@ -19,10 +19,11 @@ from mesh.engines.contract import SceneContents
 from mesh.engines.protocol import Existing
 from mesh.engines.support.job_names import scene_job_name
 from mesh.errors import MeshError, Mistakes
+from mesh.jobs.files.outside import inside_test
 from mesh.jobs.inputs.job_files.reading import JobEntry, parse_job_file, read_job_file
 from mesh.jobs.inputs.job_files.specs import engine_of_entry, entry_spec
 from mesh.jobs.planning.batches import batch_members
-from mesh.jobs.planning.guarded import require_sandbox
+from mesh.jobs.planning.guarded import LinkLeavesProject, require_sandbox
 from mesh.jobs.planning.outlines import remembered_outline
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.planning.planner import Planner
@@ -265,6 +266,9 @@ class SubmittedFilms:
         inputs = {used.link or used.path for recipe in recipes for used in recipe.inputs}
         libraries = [path for path in inputs if Path(path).suffix == file.suffix]
         planner.drives.wait_for({os.path.dirname(path) for path in (scene, *libraries)})
+        # A watcher refuses such a scene before it opens it, and every visitor would get the names of its cameras.
+        if caller.readable and not inside_test([caller.readable])(scene):
+            raise LinkLeavesProject(file=file.name)
 
         def read() -> tuple[SceneContents, ...]:
             target, renderer = SceneTarget(file), renderer_of(spec)
