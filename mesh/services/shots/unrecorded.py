@@ -22,11 +22,14 @@ def unrecorded_members(members: Sequence[FilmMember], rows: Sequence[ShotEntry])
     for row in rows:
         names_of_entry[row.order[1]].add(row.status.name)
     counts = Counter(member.index for member in members)
+    # `-o` may have replaced the folder. A row names only one of its shot's entries, but stands for all of them.
+    named = {(member.name, member.place) for member in members if member.name in names_of_entry[member.index]}
 
     def has_row(member: FilmMember) -> bool:
-        names = names_of_entry[member.index]
-        # The engine may have chosen other names, and `-o` may have replaced the folder.
-        if member.name in names or (not member.is_in_batch and len(names) >= counts[member.index]):
+        if (member.name, member.place) in named:
+            return True
+        # The engine may have chosen other names, so an entry with enough rows lacks none.
+        if not member.is_in_batch and len(names_of_entry[member.index]) >= counts[member.index]:
             return True
         return any(member.is_at(row.status.name, row.order[3]) for row in by_name[member.name])
 
