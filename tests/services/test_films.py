@@ -361,7 +361,9 @@ def test_a_shot_that_another_job_file_has_submitted_last_keeps_its_row(film, che
     hall, van, yard = client.film(own).shots
     assert [row.status.state for row in (hall, van, yard)] == ["up-to-date", "unchecked", "up-to-date"]
     assert (van.status.name, van.status.reason) == ("van", "trailer.toml has submitted it last")
-    assert (van.command, downloaded(film, own)[0]) == ("mesh submit film.toml --update", True)
+    is_incomplete, files = downloaded(film, own)
+    assert (van.command, is_incomplete) == ("mesh submit film.toml --update", True)
+    assert files["INCOMPLETE.txt"] == b"van is left out: trailer.toml has submitted it last.\n"
     succeed(film, "submit", file, "--update")
     assert set(agreed(film).values()) == {"up-to-date"}
 
@@ -397,10 +399,34 @@ def test_a_film_says_that_its_job_file_is_gone(film):
     assert not client.film(own).film.is_gone
 
 
-def test_a_shot_with_several_entries_has_one_row(film):
+@pytest.mark.parametrize("was_compared", [False, True])
+@pytest.mark.parametrize("fault", ["late", "failed"])
+def test_a_films_zip_says_that_its_shots_are_unknown_without_a_comparison(
+    film, monkeypatch, fault, was_compared
+):
+    def fail(_paths, _names):
+        raise children.CheckFailed("it has crashed")
+
+    update(film, "hall")
+    if was_compared:
+        assert not downloaded(film, film_id(film))[0]
+        change(film, "hall")
+    if fault == "late":
+        monkeypatch.setattr(films, "_COMPARE_SECONDS", 1)
+        monkeypatch.setattr(films, "_FIRST_COMPARE_SECONDS", 1)
+        monkeypatch.setattr(follower.ShotFollower, "_is_due", lambda _follower, _shot: False)
+    else:
+        monkeypatch.setattr(follower, "follow_in_child", fail)
+    is_incomplete, files = downloaded(film, film_id(film))
+    assert is_incomplete
+    assert files["INCOMPLETE.txt"].startswith(b"The shots could not be compared with film.toml")
+
+
+@pytest.mark.parametrize("output", ["", "final/hall.####.png"])
+def test_a_shot_with_several_entries_has_one_row(film, output):
     entry = film.job_file([film.shots["hall"]])
     file = film.save("film.toml", entry.replace('"1-2"', '"1"') + entry.replace('"1-2"', '"2"'))
-    succeed(film, "submit", file, "--update")
+    succeed(film, "submit", file, "--update", *(("-o", film.folder / output) if output else ()))
     assert [row.status.name for row in film.client(DESK).film(film_id(film)).shots] == ["hall"]
 
 
@@ -544,6 +570,21 @@ def test_a_batch_shows_the_cameras_that_it_has_gained_and_not_those_that_it_has_
     assert (is_incomplete, files["INCOMPLETE.txt"]) == (True, b"hall-top has not been rendered yet.\n")
     update_batch(film)
     assert agreed(film) == {"hall-near": "up-to-date", "hall-top": "up-to-date"}
+
+
+def test_a_watched_batch_shows_a_new_camera_but_none_of_a_scene_outside_its_folder(film, outlines, tmp_path):
+    film.save("cameras.txt", "near")
+    entry = film.job_file([film.shots["hall"]]).replace("hall.####.png", "")
+    film.save("job.toml", f'update = true\n{entry}cameras = "all"\n')
+    film.scan()
+    settle(film)
+    set_cameras(film, "near top")
+    assert list(rows(film)) == ["hall-near", "hall-top"]
+    outlines.clear()
+    film.save("cameras.txt", "near private")
+    scene = film.folder / "hall.txt"
+    scene.symlink_to(shutil.move(scene, tmp_path))
+    assert ("hall-private" in rows(film), outlines) == (False, [])
 
 
 def test_a_camera_that_was_cut_from_the_job_file_leaves_the_film_with_its_update(film, outlines):

@@ -57,10 +57,11 @@ async def download_shot(call: Call) -> Content:
 
 
 async def download_film(call: Call) -> Content:
-    await call.service.shots.films.compare_film(call.path["film"])
+    are_all_known = await call.service.shots.films.compare_film(call.path["film"])
     entries = await call.service.shots.films.shots_of(call.path["film"])
     frames, shots = await call.service.shot_frames(), [entry.status for entry in entries]
-    return attachment(await frames.film_archive(entries[0].film.name, shots, partial(_compared_shot, call)))
+    name, history_of = entries[0].film.name, partial(_compared_shot, call)
+    return attachment(await frames.film_archive(name, shots, history_of, are_all_known=are_all_known))
 
 
 async def start_update(call: Call, mode: UpdateMode) -> FilmUpdate:

@@ -26,7 +26,7 @@ from mesh.jobs.shots.movie_source import delivered_picture, picture_ending, priv
 from mesh.jobs.shots.whole import DeliveredFile, WholeShot, partial_jobs
 from mesh.model.frames import format_frames, frames_in_words
 from mesh.model.ids import JobId
-from mesh.model.shots import ShotStatus
+from mesh.model.shots import ShotState, ShotStatus
 from mesh.node.runtime import Node
 from mesh.services.delivery.threads import DiskThreads
 from mesh.services.farm import Farm
@@ -44,6 +44,10 @@ T = TypeVar("T")
 _GAPS_FILE = "INCOMPLETE.txt"
 _CHANGED_FILM = (
     "{name} has changed since its last update, so it may have other shots or frames than this zip."
+)
+_NOT_COMPARED = (
+    "The shots could not be compared with {name}, so it may have other shots or frames than this zip. "
+    "Download it again when the Film view has checked them."
 )
 
 
@@ -77,9 +81,17 @@ class ShotFrames:
         return FrameDownload(pattern.stem.removesuffix(".####") + ending, zipped(first, stream))
 
     async def film_archive(
-        self, name: str, shots: Sequence[ShotStatus], history_of: Callable[[str], Awaitable[ShotHistory]]
+        self,
+        name: str,
+        shots: Sequence[ShotStatus],
+        history_of: Callable[[str], Awaitable[ShotHistory]],
+        *,
+        are_all_known: bool,
     ) -> FrameDownload:
-        """The zip's name says whether it lacks anything. To find out, only files whose size or times have changed are read."""
+        """The zip's name says whether it lacks anything. To find out, only files whose size or times have changed are read.
+
+        Without `are_all_known`, the job file may have other shots than `shots`.
+        """
         # The histories are read first, because the comparisons behind them expire during a long download.
         found: dict[str, WholeShot] = {}
         is_complete = True
@@ -90,6 +102,8 @@ class ShotFrames:
             except MeshError:
                 is_complete = False
         gaps = [_CHANGED_FILM.format(name=name)] if await self._has_changed_film(found.values()) else []
+        if not (gaps or are_all_known):
+            gaps.append(_NOT_COMPARED.format(name=name))
         stream = self._film_files(shots, found, gaps)
         ending = ".zip" if is_complete and not gaps else "_incomplete.zip"
         return FrameDownload(
@@ -117,7 +131,7 @@ class ShotFrames:
             folder += f"-{status.shot[:4]}" if folders[folder.lower()] > 1 else ""
             unreadable = f"{status.name} is left out, because its frames cannot be read now."
             if (shot := found.pop(status.shot, None)) is None:
-                gaps.append(unreadable if status.versions else f"{status.name} has not been rendered yet.")
+                gaps.append(unreadable if status.versions else _why_no_versions(status))
                 continue
             try:
                 absent = {*await self._on_drive(shot.history, shot.lacking), *shot.unfinished}
@@ -218,6 +232,13 @@ class ShotFrames:
         finally:
             with trio.CancelScope(shield=True):
                 await remove_folder(folder)
+
+
+def _why_no_versions(shot: ShotStatus) -> str:
+    """An unchecked shot may have been rendered for another job file, or from another machine."""
+    if shot.state is ShotState.UNCHECKED and shot.reason:
+        return f"{shot.name} is left out: {shot.reason}."
+    return f"{shot.name} has not been rendered yet."
 
 
 def _is_complete(shot: WholeShot) -> bool:

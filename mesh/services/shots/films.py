@@ -108,12 +108,18 @@ class FilmService:
         """Give `as_compared` an answer for these shots, unless that takes too long."""
         await self._follow(lambda entry: entry.status.shot in shots, _COMPARE_SECONDS)
 
-    async def compare_film(self, film: str) -> None:
-        """Like `compare`. Only a comparison finds out which shots the job file has, so the first gets more time."""
+    async def compare_film(self, film: str) -> bool:
+        """Like `compare`. Return whether it is known which shots the film has now.
+
+        Only a comparison finds out which shots a job file has, so the first gets more time.
+        """
         for seconds in (_COMPARE_SECONDS, _FIRST_COMPARE_SECONDS):
             entries = await self._follow(lambda entry: entry.status.film_id == film, seconds)
-            if not (entries and entries[0].film.has_job_file) or self._follower.members_of(entries[0].film):
-                return
+            if not (entries and entries[0].film.has_job_file):
+                return True
+            if self._follower.has_read_job_file(entries[0].film):
+                return all(map(self._follower.has_followed_files, entries))
+        return False
 
     def has_left_film(self, shot: str) -> bool:
         """It starts no comparison."""

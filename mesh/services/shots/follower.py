@@ -83,6 +83,11 @@ class ShotFollower:
         """Whether it has a comparison, and that is not about to be tried again."""
         return self.comparison(entry) is not None and not self._is_due(entry.status.shot)
 
+    def has_followed_files(self, entry: ShotEntry) -> bool:
+        """Whether it has a comparison, and that has neither failed nor missed a drive."""
+        found = self.comparison(entry)
+        return found is not None and found.result is not None and bool(found.result.files)
+
     def is_gone(self, entry: ShotEntry) -> bool:
         found = self._of_same_records(entry)
         return found is not None and found.result is None
@@ -101,6 +106,10 @@ class ShotFollower:
         """The shots of its job file, as the last comparison of one of them has found them."""
         found = self._members.get(film.path)
         return found.shots if found else ()
+
+    def has_read_job_file(self, film: FilmAddress) -> bool:
+        """Whether any comparison has done so since the node started."""
+        return film.path in self._members
 
     def has_lost_job_file(self, film: FilmAddress) -> bool:
         found = self._members.get(film.path)
