@@ -221,10 +221,8 @@ def unwritten_files(work: ShotWork, loader: ShotLoader) -> tuple[FileState, ...]
 def unwritten_notes(job: PlannedJob, update: ShotUpdate) -> Iterator[LeftNote]:
     unwritten = [file for file in update.unwritten if file.frame not in update.other_entries]
     stale, origin = [file for file in unwritten if file.reason], f"from an earlier version of {job.name}"
-    frames, job_file = (
-        {file.frame for file in stale},
-        os.path.basename(job.spec.film.file) if job.spec.film else "",
-    )
+    frames = {file.frame for file in stale}
+    job_file = os.path.basename(job.spec.film.file) if job.spec.film else ""
     not_asked_for = set() if states_whole_shot(job.scene) else frames.difference(job.scene.frames)
     if not_asked_for:
         yield LeftNote(other_frames_note(not_asked_for, origin))
