@@ -10,7 +10,7 @@ from hypothesis import strategies as st
 
 from mesh.api.bodies.plans import ShotPlan, UpdateAction
 from mesh.jobs.results.recipes import Input, JobRecipe
-from mesh.jobs.results.shot_facts import Choice, ShotRequest, VersionTag
+from mesh.jobs.results.shot_facts import ShotRequest, UpdateChoice, VersionTag
 from mesh.jobs.shots.facts import FrameClaim, ShotAddress, ShotRecords, Take, WrittenFile, frames_in
 from mesh.jobs.shots.history import ShotHistory, history_of
 from mesh.jobs.shots.status import ShotFinding, status_of
@@ -387,7 +387,7 @@ def _with_request(shot: Shot, job: str, **changes) -> None:
 def _chosen_over_a_draft() -> Shot:
     shot = Shot().submit("a", 1, "1-2").submit("b", 2, "1-2", writes="").write("b", "1-2", ".jpg")
     _with_request(shot, "b", endings=(".jpg", ".png"))
-    _with_request(shot, "a", choice=Choice(("b",), shot.now_ms + 1))
+    _with_request(shot, "a", choice=UpdateChoice(("b",), shot.now_ms + 1))
     return shot
 
 
@@ -404,7 +404,7 @@ def test_a_chosen_job_passes_no_later_job_although_the_clock_was_set_back():
 
 def test_a_chosen_job_passes_a_draft_although_the_clock_was_set_back():
     shot = _chosen_over_a_draft().set_clock_back()
-    _with_request(shot, "a", choice=Choice(("b",), shot.now_ms))
+    _with_request(shot, "a", choice=UpdateChoice(("b",), shot.now_ms))
     assert shot.history().newest_job.id == "a"
 
 

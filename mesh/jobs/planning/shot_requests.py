@@ -17,7 +17,7 @@ from mesh.jobs.planning.recognising import version_numbers_in
 from mesh.jobs.results.freshness import why_other_version
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import JobRecipe, Records
-from mesh.jobs.results.shot_facts import Choice, ShotRequest, VersionTag
+from mesh.jobs.results.shot_facts import ShotRequest, UpdateChoice, VersionTag
 from mesh.jobs.results.versions import version_numbers, with_versions
 from mesh.jobs.shots.facts import ShotAddress, Take, frames_in
 from mesh.jobs.shots.history import ShotHistory, Version
@@ -184,7 +184,7 @@ def _record_choice(job: PlannedJob, update: ShotUpdate, records: Records) -> Non
     if not _is_displaced(update, history.takes, history):
         return
     passed = tuple(take.id for take in history.takes if _is_rival(take, update))
-    choice = Choice(passed, time.time_ns() // 1_000_000)
+    choice = UpdateChoice(passed, time.time_ns() // 1_000_000)
     for take in history.takes:
         if take.request and take.id in update.alike:
             records.set_request([take.id], replace(take.request, choice=choice), None)

@@ -9,7 +9,7 @@ from mesh.model.shots import FilmPlace
 
 
 @dataclass(frozen=True, slots=True)
-class Choice:
+class UpdateChoice:
     """An update has found a job's files current although a later job stood for the shot, such as a draft in another format.
 
     The job writes nothing then, so no claim or receipt shows that it has the shot again.
@@ -47,7 +47,7 @@ class ShotRequest:
     origin: str = ""
     readable: str = ""
     """These two are as in `Caller`. A watched scene stays somebody else's when it is read again."""
-    choice: Choice | None = None
+    choice: UpdateChoice | None = None
     """Unlike the other fields, it belongs to the job, and a later request keeps it."""
 
 
