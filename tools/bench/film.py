@@ -4,7 +4,7 @@ Three comps read frames of other jobs without `after`. The clock runs from the s
 has a film with a tenth of the shots, and the two are checked in turns. `mesh shots film.toml` takes its turn too, and may take
 no longer than the update of the unchanged film.
 
-The benchmark fails if checking an unchanged film starts a Blender, or if a change to the chair renders anything other than the
+The benchmark fails if checking an unchanged film scans a scene, or if a change to the chair renders anything other than the
 three shots that use it and their dependents. All other shots link other assets of the chair's library. To detect a new Blender, it polls the child processes of the command and of the nodes.
 """
 
@@ -166,12 +166,14 @@ def _props(chair: float) -> dict[str, float]:
 
 
 def _blenders(ancestors: Iterable[int]) -> set[psutil.Process]:
+    """Renderers do not count, because a node starts a spare one some seconds after its last job. Jobs are counted instead."""
     program, found = str(set_up()), set()
     for ancestor in ancestors:
         with suppress(psutil.NoSuchProcess):
             for child in psutil.Process(ancestor).children(recursive=True):
                 with suppress(psutil.NoSuchProcess):
-                    if child.cmdline()[:1] == [program]:
+                    words = child.cmdline()
+                    if words[:1] == [program] and words[-1] != "render":
                         found.add(child)
     return found
 
