@@ -24,10 +24,14 @@ def with_earlier_name(scene: InspectedScene, has_shot: Callable[[InspectedScene]
 
 
 def _renamed(scene: InspectedScene, base: str, suffix: str) -> InspectedScene:
-    name = base + suffix
+    target = replace(scene.target, prefix=base if suffix else "")
+    return with_name(replace(scene, target=target), base + suffix)
+
+
+def with_name(scene: InspectedScene, name: str) -> InspectedScene:
     return replace(
         scene,
-        target=replace(scene.target, name=name, prefix=base if suffix else ""),
+        target=replace(scene.target, name=name),
         wish=scene.wish and replace(scene.wish, name=name),
         prepared=scene.prepared and replace(scene.prepared, name=name),
         known=scene.known and replace(scene.known, name=name),

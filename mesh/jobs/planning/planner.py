@@ -21,7 +21,7 @@ from mesh.jobs.planning.clashes import (
     check_together,
     not_yet_written,
 )
-from mesh.jobs.planning.earlier_names import with_earlier_name
+from mesh.jobs.planning.earlier_names import with_earlier_name, with_name
 from mesh.jobs.planning.farm_checks import FarmChecks
 from mesh.jobs.planning.guarded import check_known_destination, check_named_files
 from mesh.jobs.planning.inspecting import SceneInspector
@@ -400,13 +400,7 @@ class Planner:
         name = scene.target.other_name
         if not name or name == scene.name or scene.spec.film:
             return scene
-        other = replace(
-            scene,
-            target=replace(scene.target, name=name),
-            wish=scene.wish and replace(scene.wish, name=name),
-            prepared=scene.prepared and replace(scene.prepared, name=name),
-            known=scene.known and replace(scene.known, name=name),
-        )
+        other = with_name(scene, name)
         patterns = self._patterns_in_all_versions(other)
         if patterns != self._patterns_in_all_versions(scene) or self._has_shot(updater, scene.name, scene):
             return scene
