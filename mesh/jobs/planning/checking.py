@@ -363,7 +363,8 @@ class ShotCheck:
 
 
 def _with_members(shots: Sequence[CheckedShot], films: SubmittedFilms) -> list[CheckedShot]:
-    found, by_file = list(shots), defaultdict[str, list[int]](list)
+    found = list(shots)
+    by_file: dict[str, list[int]] = defaultdict(list)
     for at, shot in enumerate(shots):
         if shot.history.film:
             by_file[shot.history.film.file].append(at)

@@ -18,7 +18,8 @@ _WATCHED = "If the watcher of its folder does not start it, save the job file ag
 
 def unrecorded_members(members: Sequence[FilmMember], rows: Sequence[ShotEntry]) -> list[FilmMember]:
     """Those that are none of their film's `rows`. A shot with several entries is listed once."""
-    names_of_entry, by_name = defaultdict[int, set[str]](set), _by_name(rows)
+    by_name = _by_name(rows)
+    names_of_entry: dict[int, set[str]] = defaultdict(set)
     for row in rows:
         names_of_entry[row.order[1]].add(row.status.name)
     counts = Counter(member.index for member in members)
