@@ -15,6 +15,7 @@ import pytest
 from mesh.net.portmap.gateway import TEST_GATEWAY
 
 PUBLIC = "203.0.113.7"
+_COUNT = b"How many datagrams came before this one?"
 _KEY = ("RemoteHost", "ExternalPort", "Protocol")
 _ENTRY = ("InternalPort", "InternalClient", "Enabled", "PortMappingDescription", "LeaseDuration")
 _ACTIONS = {
@@ -84,12 +85,23 @@ class FakeRouter:
     """Whether its answers are unreadable once it has a mapping."""
     mappings: dict = field(default_factory=dict)
     """The host, port and seconds of each external port."""
-    requests: int = 0
     location: str = ""
+    udp_port: int = 0
+    _datagrams: int = 0
+
+    @property
+    def requests(self):
+        """The number of datagrams sent to it. A search is several, and ends at the first answer, so others may be queued."""
+        with socket.socket(type=socket.SOCK_DGRAM) as udp:
+            udp.settimeout(60)
+            udp.sendto(_COUNT, ("127.0.0.1", self.udp_port))
+            return int(udp.recv(64))
 
     def answer_datagram(self, request):
         """A protocol that is off gets an answer without content, so that no test waits for a timeout."""
-        self.requests += 1
+        if request == _COUNT:
+            return str(self._datagrams).encode()
+        self._datagrams += 1
         if request.startswith(b"M-SEARCH"):
             found = f"HTTP/1.1 200 OK\r\nLocation: {self.location}\r\n\r\n"
             return found.encode() if "UPnP" in self.protocols else b"?"
@@ -194,9 +206,10 @@ def fake_router(**behaviour):
         udp = stack.enter_context(UDPServer(("127.0.0.1", 0), _Datagrams))
         http = stack.enter_context(TCPServer(("127.0.0.1", 0), _Http))
         router.location = f"http://127.0.0.1:{http.server_address[1]}/device"
+        router.udp_port = udp.server_address[1]
         for server in (udp, http):
             server.router = router
             threading.Thread(target=server.serve_forever, args=(0.02,), daemon=True).start()
             stack.callback(server.shutdown)
-        stack.enter_context(pytest.MonkeyPatch.context()).setenv(TEST_GATEWAY, str(udp.server_address[1]))
+        stack.enter_context(pytest.MonkeyPatch.context()).setenv(TEST_GATEWAY, str(router.udp_port))
         yield router
