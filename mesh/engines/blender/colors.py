@@ -55,7 +55,7 @@ def color_config(program: str, version: tuple[int, ...], environment: Mapping[st
 
 def color_variables(environment: Mapping[str, str]) -> dict[str, str]:
     """Return the variables that `color_config` can depend on: the library's own, and those that the configuration mentions."""
-    own = {name: value for name, value in environment.items() if name.startswith(("OCIO", "BLENDER_OCIO"))}
+    own = {name: environment[name] for name in environment if name.startswith(("OCIO", "BLENDER_OCIO"))}
     sources = {name: absolute_source(own[name]) for name in ("OCIO", "BLENDER_OCIO") if own.get(name)}
     kept = {name: environment[name] for name in _mentioned(sources.values(), environment)} | own | sources
     return kept | {_OMITTED: "\n".join(sorted(environment.keys() - kept))} if sources else kept
@@ -64,7 +64,7 @@ def color_variables(environment: Mapping[str, str]) -> dict[str, str]:
 def _mentioned(sources: Iterable[str], environment: Mapping[str, str]) -> set[str]:
     """Return the variables that these configurations name, also by way of another variable's value."""
     text, used = "\n".join(map(_text_of, sources)), set[str]()
-    while more := {name for name in environment.keys() - used if _mentions(text, name)}:
+    while text and (more := {name for name in environment.keys() - used if _mentions(text, name)}):
         used |= more
         text = "\n".join(environment[name] for name in more)
     return used

@@ -11,7 +11,6 @@ from typing import Any
 from mesh.engines.blender.program import BlenderDied, BlenderFailed, Program
 from mesh.engines.blender.scanning import Scanner
 from mesh.engines.blender.snapshot import in_place_of
-from mesh.engines.blender.spare_scanner import take_spare
 
 
 class Inspection:
@@ -38,6 +37,8 @@ class Inspection:
 
     def _spare(self, scanner: Scanner) -> Program | None:
         """Return the Blender that the command has started in advance, if `scanner` would start the same."""
+        from mesh.engines.blender.spare_scanner import take_spare  # an unchanged film scans nothing
+
         if (spare := take_spare()) is None:
             return None
         if scanner != Scanner(spare.program, scanner.build) or spare.blender.has_exited:

@@ -73,7 +73,7 @@ class InspectedScene:
     is_named: bool = False
     """Whether the user gave the job's name."""
     stands_for: tuple[str, ...] = ()
-    """The `scene_paths` of an upload or a checkout."""
+    """The `scene_paths` of an upload or a checkout, or those from `with_known_paths`."""
     has_other_systems: bool = False
     """Whether the farm has a machine without Linux. It is only set if one of the scene's earlier faults depends on that."""
     stored: StoredRequest | None = None
@@ -94,6 +94,10 @@ class InspectedScene:
     def scene_paths(self) -> tuple[str, ...]:
         """The paths by which an update recognises this scene."""
         return self.stands_for or paths_of_file(self.target.file)
+
+    def with_known_paths(self) -> InspectedScene:
+        """Look up `scene_paths` once. Each lookup asks the scene's drive, and an update needs them many times."""
+        return replace(self, stands_for=self.scene_paths)
 
     @property
     def is_copy(self) -> bool:

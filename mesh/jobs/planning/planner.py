@@ -294,7 +294,7 @@ class Planner:
         if missing and (self.caller.stored or self.caller.is_foreign or not scene.can_wait):
             raise missing
         updater = self._updater = self.updater(scene.spec)
-        stored = self.caller.stored
+        scene, stored = scene.with_known_paths(), self.caller.stored
         if not (stored and stored.kind is RequestKind.UPDATE):  # that one has its name already
             scene = with_earlier_name(scene, partial(self._has_shot, updater, scene.name))
             scene = self._named_as_with_former_scenes(scene, updater)

@@ -20,7 +20,6 @@ from mesh.engines.file_map import is_temporary
 from mesh.engines.options import pack
 from mesh.engines.support.folders import walk_files
 from mesh.errors import MeshError
-from mesh.jobs.kinds.movie.colors import names_hdr
 from mesh.jobs.planning.movies import shown_as
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob
 from mesh.jobs.results.freshness import changed_inputs
@@ -161,6 +160,8 @@ def _movie_fault(job: PlannedJob) -> str:
     if spec.movie and _has_wide_look(scene):
         return _WIDE_LOOK
     if spec.source_colorspace:
+        from mesh.jobs.kinds.movie.colors import names_hdr  # few requests need the codecs that it loads
+
         return "an earlier release has clipped its HDR frames" if names_hdr(overrides_of(spec)) else ""
     return _scene_fault(scene, FaultCondition.UNTAGGED_DISPLAY if spec.movie else FaultCondition.OWN_MOVIE)
 

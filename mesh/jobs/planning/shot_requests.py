@@ -10,7 +10,7 @@ from collections.abc import Iterable, Sequence
 from dataclasses import replace
 from pathlib import Path
 
-from mesh.api.convert import Json, to_json
+from mesh.api.convert import Json, json_fields, to_json
 from mesh.engines.options import DependsOnFrames
 from mesh.jobs.planning.plan import InspectedScene, PlannedJob, ShotUpdate
 from mesh.jobs.planning.recognising import version_numbers_in
@@ -142,13 +142,13 @@ def _recorded_fields(job: PlannedJob) -> dict[str, Json]:
     if job.scene.unversioned is not None:  # the next version gets a folder of its own
         job = replace(job, scene=replace(job.scene, spec=job.scene.unversioned))
     spec, defaults = own_spec(job), JobSpec()
-    names = (name for name in to_json(spec) if name not in OF_ONE_SUBMISSION)
+    names = (name for name in json_fields(JobSpec) if name not in OF_ONE_SUBMISSION)
     return {
         name: to_json(getattr(spec, name)) for name in names if getattr(spec, name) != getattr(defaults, name)
     }
 
 
-def record_request(job: PlannedJob, update: ShotUpdate, records: Records) -> None:
+def record_request(job: PlannedJob, update: ShotUpdate, records: Records, loader: ShotLoader) -> None:
     """An update that renders nothing may still have shortened the shot, moved it within its job file, or taken it back."""
     if not update.alike:
         return
@@ -158,10 +158,10 @@ def record_request(job: PlannedJob, update: ShotUpdate, records: Records) -> Non
         for recipe in map(records.recipe, update.alike)
     )
     if is_changed and request.is_whole and not update.other_entries:
-        _set_request(_jobs_of_cut_frames(job, update, records), request, None, records)
+        _set_request(_jobs_of_cut_frames(job, update, loader), request, None, records)
     _set_request(update.alike, request, _tag_of(update.alike, records), records)
     if not job.frames:  # a new job is the newest anyway
-        _record_choice(job, update, records)
+        _record_choice(job, update, records, loader)
 
 
 def _keeping_choice(request: ShotRequest, recipe: JobRecipe | None) -> ShotRequest:
@@ -173,9 +173,8 @@ def _set_request(jobs: Iterable[str], request: ShotRequest, tag: VersionTag | No
         records.set_request([job], _keeping_choice(request, records.recipe(job)), tag)
 
 
-def _record_choice(job: PlannedJob, update: ShotUpdate, records: Records) -> None:
+def _record_choice(job: PlannedJob, update: ShotUpdate, records: Records, loader: ShotLoader) -> None:
     """Make the jobs that the update has found current the newest, if they are not. That ends the shot's earlier choice."""
-    loader = ShotLoader(records, ())
     history = history_of_planned(job, loader)
     known = {take.id for take in history.takes}
     if not known.issuperset(update.adopted):  # the folder's records lack the jobs that have delivered nothing
@@ -212,10 +211,10 @@ def _is_displaced(update: ShotUpdate, takes: Sequence[Take], history: ShotHistor
     return any(_is_rival(take, update) and kind_of(take) != kind_of(current) for take in later)
 
 
-def _jobs_of_cut_frames(job: PlannedJob, update: ShotUpdate, records: Records) -> list[str]:
+def _jobs_of_cut_frames(job: PlannedJob, update: ShotUpdate, loader: ShotLoader) -> list[str]:
     """The jobs of today's version that hold none of the requested frames. If one is the newest, its request states the shot."""
     folder = update.recipe.folder
-    history = ShotLoader(records, ()).at(job.name, folder, job.pattern.stem)
+    history = loader.at(job.name, folder, job.pattern.stem)
     versions = set(map(history.version_of, update.alike))
     return [
         take.id

@@ -24,6 +24,7 @@ from mesh.jobs.planning.shot_recipes import part_recipe, shot_recipe
 from mesh.jobs.planning.shot_requests import record_request, shot_request, version_tag
 from mesh.jobs.results.outputs import DEFAULT_FOLDER
 from mesh.jobs.results.recipes import Records
+from mesh.jobs.shots.loading import ShotLoader
 from mesh.jobs.spec.options import with_absolute_paths
 from mesh.jobs.submission import pending_request, submit, submitter
 from mesh.lazy.dataclasses import dataclass
@@ -397,7 +398,8 @@ def with_late_parts(client: ApiClient, job: SubmittedJob) -> SubmittedJob:
 
 def record_scenes(jobs: Sequence[PlannedJob], records: Records) -> None:
     """Give each updated shot the paths of today's scene, and today's request. Call it only when the whole request has been accepted."""
+    loader = ShotLoader(records, ())  # it shares the recipes with `records`, and nothing else changes here
     for job in jobs:
         if job.update:
             records.set_scene(job.update.adopted, job.update.recipe.scene_paths)
-            record_request(job, job.update, records)
+            record_request(job, job.update, records, loader)
