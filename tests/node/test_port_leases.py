@@ -270,3 +270,23 @@ def test_a_mapping_of_the_previous_release_is_remembered_while_the_router_is_sil
 
     assert "not confirmed" in close_after_an_upgrade(tmp_path)
     assert recorded_ports(tmp_path) == [PORT]
+
+
+_FILES_OF_0_6_0 = {
+    "port-mapping.json": """{"mesh": "6d657368", "gateway": "127.0.0.1", "host": "203.0.113.7", "port": 7401,
+        "long_lease_connection": "91e06d005b942d4c"}""",
+    "router-mappings.json": """[{"lease_seconds": null, "expires_at": null, "failure": "", "forward": {"protocol": "UPnP",
+        "gateway": "127.0.0.1", "connection": "91e06d005b942d4c", "external_port": 7401, "host": "127.0.0.1", "port": 7401}}]""",
+}
+
+
+@only_upnp
+@in_trio
+async def test_the_consent_and_the_mapping_that_0_6_0_has_stored_still_hold(tmp_path, router):
+    for name, content in _FILES_OF_0_6_0.items():
+        (tmp_path / name).write_text(content)
+    vars(router).update(MIKROTIK, mappings={PORT: ("127.0.0.1", PORT, 0)})
+    assert recorded_ports(tmp_path) == [PORT]
+    async with running(tmp_path) as mapping:
+        assert (mapping.address[1], problem_kinds(mapping)) == (PORT, [])
+    assert router.mappings == {}

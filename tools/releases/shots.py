@@ -1,7 +1,7 @@
-"""The part of a recorded farm that 0.6.0 added: versions of shots, a preview, baselines, package keys and a failed delivery command.
+"""The part of a recorded farm that 0.6.0 added: versions of shots, a preview, a draft, baselines, package keys and a failed delivery command.
 
 Every node also saves its uptime, its clock's history and the others' certificates, and makes review pictures.
-Port mappings and cloud runs are left out, because they need a router and a provider.
+Port mappings and cloud runs need a router and a provider, so `tests/node/test_port_leases.py` and `messages.py` record them.
 """
 
 from __future__ import annotations
@@ -19,6 +19,8 @@ from tools.releases.studio import FOLDER
 _TAKES = FOLDER / "takes"
 _FILM = _TAKES / "takes.toml"
 _JOB_FILE = 'file = "take.gltf"\nresolution = "32x18"\nsamples = 4\nframes = "1-2"\noutput = "take/"\n'
+_FINAL = "submit final.gltf --resolution 32x18 --samples 4 --frames 1-2 -o final/ --format png --update"
+_DRAFT = "submit final.gltf --resolution 16x9 --samples 1 --frames 1-2 -o final/ --format exr --update"
 _SCRIPT = "--template script --resolution 8x8 --frames 1"
 _CINEMA_FRAMES, _GREY = 24, 128
 _FAILS_FOR_ONE_JOB = 'test "$MESH_JOB_NAME" != unpublished && '
@@ -38,10 +40,10 @@ def set_up(farm: Farm) -> None:
     settings.write_text(settings.read_text().replace("command = '", f"command = '{_FAILS_FOR_ONE_JOB}"))
 
 
-def _save_take(height: float) -> None:
+def _save_take(height: float, name: str = "take") -> None:
     scene = json.loads((FOLDER / "inbox/watched.gltf").read_text())
     scene["nodes"][0]["scale"] = [1, height, 1]
-    (_TAKES / "take.gltf").write_text(json.dumps(scene))
+    (_TAKES / f"{name}.gltf").write_text(json.dumps(scene))
 
 
 def play(farm: Farm) -> dict[str, Any]:
@@ -60,6 +62,10 @@ def play(farm: Farm) -> dict[str, Any]:
     (shot,) = farm.ask(NODES[0], "shots", str(_FILM))
     for version in shot["versions"]:
         run(f"delete {' '.join(version['jobs'])}")
+
+    _save_take(5, "final")
+    for line in (_FINAL, _DRAFT, _FINAL):
+        run(line)
 
     run(f"submit guarded.sh {_SCRIPT} -o guarded/ --overwrite --paused --deliver")
     run(f"submit unpublished.sh {_SCRIPT} -o unpublished/")
@@ -81,6 +87,13 @@ def a_shot_keeps_its_versions_after_its_jobs_are_gone(farm: OpenedFarm) -> None:
     farm.run(f"submit {_FILM} --update")
 
     assert versions()[-2:] == [(2, "take.gltf changed", ""), (3, "take.gltf changed", "1-2")]
+
+
+def a_shot_stays_with_the_files_that_an_update_chose_over_a_draft(farm: OpenedFarm) -> None:
+    """The last update wrote nothing, so only its recorded choice puts the first version after the draft."""
+    (shot,) = farm.ask("shots final")
+
+    assert ([version["number"] for version in shot["versions"]], shot["version"]) == ([1, 2], 1), shot
 
 
 def a_job_replaces_the_file_that_its_baseline_knows(farm: OpenedFarm) -> None:
@@ -106,6 +119,7 @@ def the_stored_keys_open_an_encrypted_package(farm: OpenedFarm) -> None:
 
 CHECKS: list[Check] = [
     a_shot_keeps_its_versions_after_its_jobs_are_gone,
+    a_shot_stays_with_the_files_that_an_update_chose_over_a_draft,
     a_job_replaces_the_file_that_its_baseline_knows,
     a_failed_delivery_command_is_still_reported,
     the_stored_keys_open_an_encrypted_package,
