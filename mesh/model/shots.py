@@ -129,7 +129,7 @@ class ShotStatus:
     destination: str = ""
     """The path of its frames, without the file extension. The web port reports it only while the farm has a job of the shot."""
     versions: tuple[VersionStatus, ...] = ()
-    """The oldest comes first."""
+    """The oldest comes first. A version that the shot has gone back to follows those that it has displaced."""
     lacking: str = ""
     """The frames that its current version has not written, as a frame set. This follows from the records alone."""
     jobs: tuple[str, ...] = ()

@@ -93,7 +93,7 @@ def a_shot_stays_with_the_files_that_an_update_chose_over_a_draft(farm: OpenedFa
     """The last update wrote nothing, so only its recorded choice puts the first version after the draft."""
     (shot,) = farm.ask("shots final")
 
-    assert ([version["number"] for version in shot["versions"]], shot["version"]) == ([1, 2], 1), shot
+    assert ([version["number"] for version in shot["versions"]], shot["version"]) == ([2, 1], 1), shot
 
 
 def a_job_replaces_the_file_that_its_baseline_knows(farm: OpenedFarm) -> None:

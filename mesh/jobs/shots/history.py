@@ -63,7 +63,7 @@ class ShotHistory:
     standing: tuple[Take, ...]
     """Those of `takes` that still count. The others hold no file, and were cancelled or replaced, or have left the farm."""
     versions: tuple[Version, ...]
-    """The oldest first. The last one may have been cancelled, so use `current`."""
+    """In the order of their last takes. The last one may have been cancelled, so use `current`."""
     frames: tuple[int, ...]
     """The frames that were last asked for."""
     has_stated_frames: bool
