@@ -120,7 +120,7 @@ def broken_since(release):
 
 
 def test_every_release_is_recorded():
-    assert {"b57ee70", "03456bd", "079c3411", "b21dd549", "773cb50f", "597e7252"} <= set(RELEASES)
+    assert {"b57ee70", "03456bd", "079c3411", "b21dd549", "773cb50f", "597e7252", "8d57204a"} <= set(RELEASES)
 
 
 @pytest.mark.parametrize(
