@@ -35,13 +35,15 @@ class Part:
 
 
 PARTS: Mapping[str, Part] = {
-    "identity": Part(2, ("identity.key", "identity/*.crt", "identity/root.key", "identity/gossip.json")),
-    "roster": Part(2, ("identity/roster",)),
+    "identity": Part(
+        2, ("identity.key", "identity/*.crt", "identity/*.key", "identity/gossip.json", "package-keys/**/*")
+    ),
+    "roster": Part(2, ("identity/roster", "identity/certificates")),
     "peers": Part(2, ("identity/peers",)),
     "join": Part(2, ("join.json",)),
-    "consent": Part(2, ("consent.json", "installs.json")),
+    "consent": Part(2, ("consent.json", "installs.json", "port-mapping.json", "router-mappings.json")),
     "pending": Part(2, ("pending/**/*", "inbox/**/*")),
-    "deliveries": Part(2, ("deliveries/**/*", "owners/**/*", "drives/*")),
+    "deliveries": Part(2, ("deliveries/**/*", "owners/**/*", "drives/*", "baselines/*", "uptime.json")),
     "recipes": Part(2, ("recipes/**/*",)),
     "sources": Part(2, ("sources/*",)),
     "checkouts": Part(2, ("checkouts/**/*",)),
@@ -50,12 +52,14 @@ PARTS: Mapping[str, Part] = {
     "orders": Part(2, ("orders",)),
     "journal": Part(2, ("journal.sqlite*",)),
     "web": Part(2, ("web/*",)),
-    "boot": Part(2, ("boot",)),
+    "boot": Part(2, ("boot", "clock")),
     "runtime": Part(
         2,
         (
             "lock",
             "commands",
+            "run-token",
+            "local-renders/*",
             "control/*",
             "control.*",
             "spool/*",

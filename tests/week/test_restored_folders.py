@@ -14,6 +14,7 @@ import pytest
 
 from mesh.addon.render_mesh.view.rows import job_state
 from mesh.api.convert import to_json
+from mesh.config.node_files import NODE_ENTRIES
 from mesh.jobs.results.polling import Poller
 from mesh.model.verdict import Verdict
 from mesh.services.delivery import guard
@@ -332,3 +333,10 @@ def test_a_command_that_was_suspended_through_a_restore_replaces_nothing(film, m
 
     assert command.process.wait(600) != 0
     assert ("was restarted" in command.output(), film.files()) == (True, newer), command.output()
+
+
+def test_all_that_a_node_stores_counts_as_its_own(film):
+    """Any other file would go along with a project that contains the data folder, and make its shots stale."""
+    assert submit(film, ["hall"], "--update")[0] == 0
+    stored = {entry.name for client in film.farm.clients.values() for entry in client.paths.home.iterdir()}
+    assert stored - set(NODE_ENTRIES) == {"mesh.toml", "node.out"}  # the tests write these two
