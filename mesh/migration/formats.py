@@ -36,7 +36,16 @@ class Part:
 
 PARTS: Mapping[str, Part] = {
     "identity": Part(
-        2, ("identity.key", "identity/*.crt", "identity/*.key", "identity/gossip.json", "package-keys/**/*")
+        2,
+        (
+            "identity.key",
+            "identity/*.crt",
+            "identity/*.key",
+            "identity/root.exported",
+            "identity/gossip.json",
+            "former-identities/**/*",
+            "package-keys/**/*",
+        ),
     ),
     "roster": Part(2, ("identity/roster", "identity/certificates")),
     "peers": Part(2, ("identity/peers",)),
