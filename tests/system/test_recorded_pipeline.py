@@ -90,9 +90,13 @@ def test_a_film_is_listed_whole_and_none_of_its_finished_shots_is_rendered_again
 
     listed = {shot["name"]: shot for shot in farm.ask("shots")}
 
-    # These were stale when they were recorded: a plate was rerendered, an add-on removed, and an output folder deleted.
+    # Its add-on was removed. From 0.6.0 on, the request is recorded, which shows that an update would be refused.
+    tinted = listed.pop("tinted")
+    assert tinted["state"] == ("unchecked" if "shots" in farm.facts else "stale")
+    assert "tint.py" in "".join((tinted["reason"], *tinted["details"]))
+    # These were stale when they were recorded: a plate was rerendered, and an output folder deleted.
     stale = {name for name, shot in listed.items() if shot["state"] == "stale"}
-    assert stale == {"comp", "tinted", "elsewhere"} & listed.keys()
+    assert stale == {"comp", "elsewhere"} & listed.keys()
     for name in (
         "evicted",
         "expired",
