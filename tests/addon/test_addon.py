@@ -488,10 +488,10 @@ def test_a_job_that_nobody_wants_any_more_is_cancelled_on_the_mesh(tmp_path: Pat
 
 def test_a_program_that_says_nothing_is_told_by_its_code() -> None:
     installation = Installation(sys.executable)
-    heard: list[object] = []
+    events, notes = [], []
     said = 'import sys; print(\'{"event": "ä"}\'); sys.stderr.write("Looking.\\n"); sys.exit(4)'
-    trouble = installation.run(["-c", said], heard.append, heard.append, lambda: True)
-    assert (heard, trouble) == ([{"event": "ä"}, "Looking."], "`mesh -c` exited with code 4.")
+    trouble = installation.run(["-c", said], events.append, notes.append, lambda: True)
+    assert (events, notes, trouble) == ([{"event": "ä"}], ["Looking."], "`mesh -c` exited with code 4.")
 
 
 def test_the_program_that_the_user_names_comes_first(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
