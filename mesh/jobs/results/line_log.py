@@ -14,10 +14,10 @@ import stat
 import threading
 import zlib
 from collections.abc import Iterable, Iterator, Sequence
-from contextlib import suppress
 from functools import lru_cache
 from pathlib import Path
 from typing import Any
+from weakref import WeakValueDictionary
 
 from mesh.jobs.results.claims import ClaimRecord, open_like
 from mesh.system import files
@@ -33,7 +33,7 @@ class LineLog:
     def __init__(self, path: Path) -> None:
         self.path = path
         self._lock = threading.Lock()
-        self._lines: dict[bytes, list[bytes]] = {}
+        self._lines: dict[str, list[bytes]] = {}
         self._spellings: dict[str, set[str]] = {}
         """The keys by their lower case. It may keep keys that have gone."""
         self._head, self._offset = b"", 0
@@ -88,10 +88,7 @@ class LineLog:
         return bool(self._lines)
 
     def names(self) -> Iterator[str]:
-        for key in list(self._lines):
-            with suppress(ValueError, RecursionError):
-                if isinstance(text := _decode(key), str):
-                    yield text
+        return iter(list(self._lines))
 
     def other_spellings(self, key: str) -> set[str]:
         """Return the keys that differ from this one only in case."""
@@ -99,10 +96,10 @@ class LineLog:
 
     def newest_first(self, key: str) -> Iterator[Any]:
         coded = json.dumps(key).encode()
-        for line in reversed(self._lines.get(coded, ())):
-            if line[:8] == _checksum(coded, line[8:]):
-                with suppress(ValueError, RecursionError):
-                    yield _decode(line[8:])
+        for line in reversed(self._lines.get(key, ())):
+            checksum, body = line[:8], line[8:]
+            if checksum == _checksum(coded, body) and (record := _decode(body)) is not None:
+                yield record
 
     def _is_plain(self) -> bool:
         """Any user of a share may have put a link or a pipe here."""
@@ -124,17 +121,19 @@ class LineLog:
 
     def _take_in(self, lines: bytes) -> None:
         for line in filter(None, lines.split(b"\n")):
-            key, _, rest = line.partition(b"\t")
-            if key not in self._lines:
-                with suppress(ValueError, RecursionError, AttributeError):
-                    text = _decode(key)
-                    self._spellings.setdefault(text.lower(), set()).add(text)
-            self._lines.setdefault(key, []).append(rest)
+            coded, _, rest = line.partition(b"\t")
+            if isinstance(key := _decode(coded), str):
+                self._spellings.setdefault(key.lower(), set()).add(key)
+                self._lines.setdefault(key, []).append(rest)
+
+
+_IN_USE: WeakValueDictionary[Path, LineLog] = WeakValueDictionary()
+"""A film can have more folders than `log_at` keeps, and its update goes through them twice."""
 
 
 @lru_cache(maxsize=64)
 def log_at(path: Path) -> LineLog:
-    return LineLog(path)
+    return _IN_USE.setdefault(path, LineLog(path))
 
 
 def _write(path: Path, mode: str, data: bytes, *, sync: bool) -> None:
@@ -145,8 +144,11 @@ def _write(path: Path, mode: str, data: bytes, *, sync: bool) -> None:
 
 
 def _decode(data: bytes) -> Any:
-    """Unlike `json.loads`, it does not detect the encoding or skip spaces. A film has a line for each frame."""
-    return _DECODER.raw_decode(data.decode())[0]
+    """None if it is damaged. A film has a line for each frame, so this does not detect the encoding or skip spaces."""
+    try:
+        return _DECODER.raw_decode(data.decode())[0]
+    except (ValueError, RecursionError):
+        return None
 
 
 def _line(key: str, record: Sequence[object]) -> bytes:

@@ -196,7 +196,8 @@ class Receipts:
             for key in self._keys(folder, name_key(prefix + name), (local, shared)):
                 # A volume's log has the writes of all machines in their order, whatever their clocks say.
                 receipt = next(_receipts(shared, key), None) if with_shared and shared else None
-                found += filter(None, [receipt or next(_receipts(local, key), None)])
+                if receipt := receipt or next(_receipts(local, key), None):
+                    found.append(receipt)
         return max(found, key=lambda receipt: receipt.unix_ms, default=None)
 
     def _keys(self, folder: str, key: str, logs: Iterable[LineLog | None]) -> list[str]:
@@ -206,8 +207,10 @@ class Receipts:
 
     def _logs_of(self, folder: str) -> list[LineLog]:
         """The shared log comes first."""
-        own = ((shared, local) for prefix, local, shared in self._logs_above(folder) if not prefix)
-        return list(filter(None, next(own, ())))
+        for prefix, local, shared in self._logs_above(folder):
+            if not prefix:
+                return [log for log in (shared, local) if log]
+        return []
 
     def _logs_above(self, folder: str) -> list[tuple[str, LineLog | None, LineLog | None]]:
         """The local and the shared log of this folder and of those above it, each with the path from there to here."""
