@@ -25,13 +25,14 @@ _GROUPS = {
 _DAY = rf"(?:{'|'.join(sorted(_DAY_NUMBERS, key=len, reverse=True))})(?![a-z])\.?"
 _TIME = r"(?:noon|midnight|\d{1,2}(?:[:.h]?\d\d(?::00)?)?(?!\d) ?(?:[ap]\.?m\.?|h)?)(?![a-z])"
 _TO = r" ?(?:-{1,2}|\.\.|to|through|thru|until|till) ?"
-_TOKEN = re.compile(
+_TOKEN = (
     rf"(?P<span>({_DAY}) ?({_TIME}){_TO}({_DAY}) ?({_TIME}))"
     rf"|(?P<group>{'|'.join(_GROUPS)})"
     rf"|(?P<days>(?P<first>{_DAY})(?:{_TO}(?P<last>{_DAY}))?)"
     rf"|(?P<hours>(?P<start>{_TIME}){_TO}(?P<stop>{_TIME}))"
     r"|(?P<all>all[ -]?day|24 ?h(?:ours)?)|(?P<comma>,)|(?P<join>[/&+]|and\b)|(?P<end>;|$)|[ :.]|(?:from|on)\b"
 )
+"""It takes long to compile, and most commands read no schedule."""
 
 
 @dataclass(slots=True)
@@ -119,8 +120,8 @@ def _periods(text: str) -> Iterator[Period]:
 
 def _tokens(text: str) -> Iterator[re.Match[str]]:
     """Yield the meaningful tokens, of which the last is the end of the text."""
-    position = 0
-    while token := _TOKEN.match(text, position):
+    pattern, position = re.compile(_TOKEN), 0
+    while token := pattern.match(text, position):
         if token.lastgroup:
             yield token
         if position == len(text):

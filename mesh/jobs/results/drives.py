@@ -167,16 +167,20 @@ class Drives:
         )
 
     def _read(self, mount: str) -> str | None:
-        return self._record(mount).read_if_intact()
+        """`missing` asks about every folder of every shot's path, and hardly any has a record."""
+        has_record = os.path.exists(os.path.join(self._folder, _record_name(mount)))
+        return self._record(mount).read_if_intact() if has_record else None
 
     def _write(self, mount: str, content: str) -> None:
         self._folder.mkdir(exist_ok=True)
         self._record(mount).write(content)
 
     def _record(self, mount: str) -> RecordFile[str]:
-        return _record(
-            self._folder / f"{hashlib.sha256(os.fsencode(name_key(mount))).hexdigest()[:32]}.drive"
-        )
+        return _record(self._folder / _record_name(mount))
+
+
+def _record_name(mount: str) -> str:
+    return f"{hashlib.sha256(os.fsencode(name_key(mount))).hexdigest()[:32]}.drive"
 
 
 def _record(file: Path) -> RecordFile[str]:

@@ -227,7 +227,8 @@ def frame_files(pattern: OutputPattern, frames: Iterable[int]) -> Iterator[tuple
     for frame in frames:
         for folder, part in patterns:
             name = part.file_name(frame)
-            yield from ((frame, os.path.join(folder, name + ending)) for ending in part.endings)
+            for ending in part.endings:
+                yield frame, os.path.join(folder, name + ending)
 
 
 def versions_among(records: Records, files: Iterable[tuple[int, str]]) -> list[tuple[FileReceipt, set[int]]]:

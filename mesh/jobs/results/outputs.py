@@ -131,8 +131,7 @@ class OutputPattern:
 
     def file_name(self, frame: int) -> str:
         """The last part of `name`. As in Blender, a minus sign precedes the padding: `-0005`."""
-        sign = "-" if frame < 0 else ""
-        return re.sub("#+", lambda hashes: f"{sign}{abs(frame):0{len(hashes[0])}d}", self.stem)
+        return _name_format(self.stem).format(sign="-" if frame < 0 else "", number=abs(frame))
 
     def frame_of(self, name: str) -> int | None:
         """The frame that a file of this name belongs to, whatever its case. It is 1 if the pattern has no number."""
@@ -191,6 +190,13 @@ class OutputPattern:
 def without_endings(pattern: str) -> str:
     """Remove the endings from the text of an `OutputPattern`, such as `.png`, `.{exr,png}` or `{_L.png,_R.png}`."""
     return re.sub(r"\.?\{[^{}/\\]*\}$|\.\w*[A-Za-z]\w*$", "", pattern)
+
+
+@lru_cache(maxsize=256)
+def _name_format(stem: str) -> str:
+    """The stem as a string for `str.format`. An update names every frame of a film."""
+    literal = stem.replace("{", "{{").replace("}", "}}")
+    return re.sub("#+", lambda hashes: f"{{sign}}{{number:0{len(hashes[0])}d}}", literal)
 
 
 @lru_cache(maxsize=256)
