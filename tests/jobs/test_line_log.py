@@ -36,13 +36,36 @@ def test_a_damaged_line_hides_no_record_and_adds_no_name(tmp_path, damage):
     assert list(log.newest_first("a")) == [[2], [1]]
 
 
-def test_a_log_that_is_still_in_use_is_not_read_from_its_start_again(tmp_path):
-    LineLog(tmp_path / "log").append([("a", [1])])
-    log = log_at(tmp_path / "log").read()
-    _read_other_logs(tmp_path)
-    LineLog(tmp_path / "log").append([("a", [2])])
-    assert log_at(tmp_path / "log") is log
-    assert list(log.read().newest_first("a")) == [[2], [1]]
+def test_a_record_whose_key_is_damaged_counts_as_absent(tmp_path):
+    log = LineLog(tmp_path / "log")
+    log.append([("a", [1])])
+    log.path.write_bytes(log.path.read_bytes().replace(b'"a"', b'"a"x'))
+    assert list(log.read().newest_first("a")) == []
+
+
+@pytest.mark.parametrize("added", [0, 1, 2], ids=["shorter", "as long", "longer"])
+def test_a_log_that_was_restored_has_none_of_its_lost_records(tmp_path, added):
+    log = LineLog(tmp_path / "log")
+    log.append([("old", [number]) for number in range(100)])
+    backup = log.path.read_bytes()
+    log.append([("a", ["lost"])])
+    log.read()
+    log.path.write_bytes(backup)
+    log.append([("a", ["next"])] * added)
+    assert list(log.read().newest_first("a")) == [["next"]] * added
+    assert len(list(log.newest_first("old"))) == 100
+
+
+def test_a_log_that_is_still_in_use_takes_in_each_line_once(tmp_path, monkeypatch):
+    taken, take_in = [], LineLog._take_in
+    monkeypatch.setattr(LineLog, "_take_in", lambda log, lines: (taken.append(lines), take_in(log, lines)))
+    log = log_at(tmp_path / "log")
+    for number in range(40):
+        log.append([("a", [number])])
+        _read_other_logs(tmp_path)
+        log_at(tmp_path / "log").read()
+    assert b"".join(taken) == log.path.read_bytes()
+    assert list(log.newest_first("a")) == [[number] for number in reversed(range(40))]
 
 
 def test_a_log_that_nobody_uses_leaves_the_memory(tmp_path):

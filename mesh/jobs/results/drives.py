@@ -167,7 +167,7 @@ class Drives:
         )
 
     def _read(self, mount: str) -> str | None:
-        """`missing` asks about every folder of every shot's path, and hardly any has a record."""
+        # Hardly any folder of a shot's path has a record, and this check is cheaper than a failed read.
         has_record = os.path.exists(os.path.join(self._folder, _record_name(mount)))
         return self._record(mount).read_if_intact() if has_record else None
 

@@ -24,7 +24,8 @@ from mesh.system import files
 
 _MAX_BYTES = 256 << 20
 """Only the end of a longer file is read."""
-_HEAD_BYTES = 256
+_COMPARED_BYTES = 256
+"""If this much at either end of what was read has changed, the file is read again."""
 _CANNOT_APPEND = (errno.ESPIPE, errno.EPERM, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EINVAL)
 _DECODER = json.JSONDecoder()
 
@@ -36,7 +37,7 @@ class LineLog:
         self._lines: dict[str, list[bytes]] = {}
         self._spellings: dict[str, set[str]] = {}
         """The keys by their lower case. It may keep keys that have gone."""
-        self._head, self._offset = b"", 0
+        self._head, self._tail, self._offset = b"", b"", 0
 
     def append(self, records: Iterable[tuple[str, Sequence[object]]], *, sync: bool = False) -> None:
         """Raises OSError."""
@@ -81,7 +82,7 @@ class LineLog:
             try:
                 self._read()
             except OSError:
-                self._lines, self._head, self._offset = {}, b"", 0
+                self._forget()
         return self
 
     def __bool__(self) -> bool:
@@ -95,9 +96,9 @@ class LineLog:
         return self._spellings.get(key.lower(), set()) - {key}
 
     def newest_first(self, key: str) -> Iterator[Any]:
-        coded = json.dumps(key).encode()
         for line in reversed(self._lines.get(key, ())):
-            checksum, body = line[:8], line[8:]
+            coded, _, rest = line.partition(b"\t")
+            checksum, body = rest[:8], rest[8:]
             if checksum == _checksum(coded, body) and (record := _decode(body)) is not None:
                 yield record
 
@@ -110,25 +111,39 @@ class LineLog:
         if not self._is_plain():
             raise OSError
         with self.path.open("rb") as file:
-            head, size = file.read(_HEAD_BYTES), file.seek(0, os.SEEK_END)
-            if size < self._offset or not head.startswith(self._head):  # it was deleted and begun again
-                self._lines, self._offset = {}, 0
+            head, size = file.read(_COMPARED_BYTES), file.seek(0, os.SEEK_END)
+            file.seek(self._offset - len(self._tail))
+            if (
+                size < self._offset
+                or not head.startswith(self._head)
+                or file.read(len(self._tail)) != self._tail
+            ):
+                self._forget()  # it was begun again, or restored from a backup
             start = file.seek(max(self._offset, size - _MAX_BYTES))
             data = file.read(size - start)
         whole = data[: data.rfind(b"\n") + 1]
         self._take_in(whole)
+        before = self._tail if start == self._offset else b""
+        self._tail = (before + whole[-_COMPARED_BYTES:])[-_COMPARED_BYTES:]
         self._head, self._offset = head, start + len(whole)
+
+    def _forget(self) -> None:
+        self._lines, self._head, self._tail, self._offset = {}, b"", b"", 0
 
     def _take_in(self, lines: bytes) -> None:
         for line in filter(None, lines.split(b"\n")):
-            coded, _, rest = line.partition(b"\t")
-            if isinstance(key := _decode(coded), str):
+            if not isinstance(key := _decode(line.partition(b"\t")[0]), str):
+                continue
+            if key not in self._lines:
                 self._spellings.setdefault(key.lower(), set()).add(key)
-                self._lines.setdefault(key, []).append(rest)
+            self._lines.setdefault(key, []).append(line)
 
 
 _IN_USE: WeakValueDictionary[Path, LineLog] = WeakValueDictionary()
-"""A film can have more folders than `log_at` keeps, and its update goes through them twice."""
+"""The logs that a caller still holds, even if `log_at` has dropped them from its cache.
+
+An update reads each folder's log twice, and a film can have more folders than that cache has places.
+"""
 
 
 @lru_cache(maxsize=64)
@@ -144,7 +159,7 @@ def _write(path: Path, mode: str, data: bytes, *, sync: bool) -> None:
 
 
 def _decode(data: bytes) -> Any:
-    """None if it is damaged. A film has a line for each frame, so this does not detect the encoding or skip spaces."""
+    """Return None if the data is damaged. This is faster than `json.loads`, which also detects the encoding and skips spaces."""
     try:
         return _DECODER.raw_decode(data.decode())[0]
     except (ValueError, RecursionError):
