@@ -32,7 +32,7 @@ _TOKEN = (
     rf"|(?P<hours>(?P<start>{_TIME}){_TO}(?P<stop>{_TIME}))"
     r"|(?P<all>all[ -]?day|24 ?h(?:ours)?)|(?P<comma>,)|(?P<join>[/&+]|and\b)|(?P<end>;|$)|[ :.]|(?:from|on)\b"
 )
-"""It is compiled on first use, because that is slow and most commands read no schedule."""
+"""It is compiled on first use, because compiling is slow and most commands read no schedule."""
 
 
 @dataclass(slots=True)

@@ -25,7 +25,7 @@ from mesh.system import files
 _MAX_BYTES = 256 << 20
 """Only the end of a longer file is read."""
 _COMPARED_BYTES = 256
-"""If this much at either end of what was read has changed, the file is read again."""
+"""How many bytes are compared at each end of the part that was read. A change in between goes unnoticed."""
 _CANNOT_APPEND = (errno.ESPIPE, errno.EPERM, errno.ENOTSUP, errno.EOPNOTSUPP, errno.ENOSYS, errno.EINVAL)
 _DECODER = json.JSONDecoder()
 
@@ -77,7 +77,7 @@ class LineLog:
             files.remove(draft)
 
     def read(self) -> LineLog:
-        """Take in what was appended since the last call. A file that cannot be read counts as empty."""
+        """Take in what was appended since the last call, or all of a replaced file. An unreadable one counts as empty."""
         with self._lock:
             try:
                 self._read()
@@ -118,7 +118,7 @@ class LineLog:
                 or not head.startswith(self._head)
                 or file.read(len(self._tail)) != self._tail
             ):
-                self._forget()  # it was begun again, or restored from a backup
+                self._forget()  # the file was recreated, or restored from a backup
             start = file.seek(max(self._offset, size - _MAX_BYTES))
             data = file.read(size - start)
         whole = data[: data.rfind(b"\n") + 1]
@@ -142,7 +142,7 @@ class LineLog:
 _IN_USE: WeakValueDictionary[Path, LineLog] = WeakValueDictionary()
 """The logs that a caller still holds, even if `log_at` has dropped them from its cache.
 
-An update reads each folder's log twice, and a film can have more folders than that cache has places.
+An update reads each folder's log twice, and a film can have more folders than that cache can hold.
 """
 
 
@@ -159,7 +159,10 @@ def _write(path: Path, mode: str, data: bytes, *, sync: bool) -> None:
 
 
 def _decode(data: bytes) -> Any:
-    """Return None if the data is damaged. This is faster than `json.loads`, which also detects the encoding and skips spaces."""
+    """Return None if the data is damaged.
+
+    This is faster than `json.loads`, which also detects the encoding and skips spaces.
+    """
     try:
         return _DECODER.raw_decode(data.decode())[0]
     except (ValueError, RecursionError):
